@@ -5,9 +5,9 @@ With --check, it changes nothing, and fails if the page is out of date. An alert
 import re
 import sys
 from collections.abc import Iterator
-from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+from generated import ROOT, write_or_check
+
 PAGE = ROOT / "docs/runbook.md"
 RULES = ROOT / "deploy/prometheus/pgvigil.rules.yml"
 MARK = "<!-- scripts/docs/alerts.py -->\n\n"
@@ -36,12 +36,7 @@ def generate(page: str, rules: str) -> str:
 
 
 def main() -> None:
-    page = PAGE.read_text()
-    current = generate(page, RULES.read_text())
-    if sys.argv[1:] != ["--check"]:
-        PAGE.write_text(current)
-    elif current != page:
-        sys.exit(f"{PAGE.relative_to(ROOT)}: out of date; run scripts/docs/alerts.py")
+    write_or_check(PAGE, generate(PAGE.read_text(), RULES.read_text()), "scripts/docs/alerts.py")
 
 
 if __name__ == "__main__":

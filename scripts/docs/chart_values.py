@@ -10,8 +10,9 @@ from pathlib import Path
 from typing import Any
 
 import yaml
+from generated import ROOT, write_or_check
 
-CHART = Path(__file__).resolve().parents[2] / "charts/pgvigil"
+CHART = ROOT / "charts/pgvigil"
 MARK = "<!-- `make manifests` generates the rest of this page from values.yaml. -->\n"
 WIDTH = 140
 UNSET = object()
@@ -130,10 +131,7 @@ def generate() -> dict[Path, str]:
 
 def main() -> None:
     for path, text in generate().items():
-        if sys.argv[1:] != ["--check"]:
-            path.write_text(text)
-        elif path.read_text() != text:
-            sys.exit(f"charts/pgvigil/{path.name} is stale; run make manifests")
+        write_or_check(path, text, "make manifests")
 
 
 if __name__ == "__main__":

@@ -4,11 +4,11 @@
 With --check, it changes nothing, and fails if the page is out of date. A comment before each table names the
 sources, and has a regular expression for the metrics' names. A metric goes into the first table that matches."""
 import re
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+from generated import ROOT, write_or_check
+
 PAGE = ROOT / "docs/reference/metrics.md"
 TABLE = re.compile(r"^(<!-- scripts/docs/metrics\.py: (.+) (\S+) -->\n\n)(?:\|.*\n)*", re.MULTILINE)
 LITERAL = r'"(?:[^"\\\n]|\\.)*"'
@@ -49,11 +49,7 @@ def generate(page: str) -> str:
 
 
 def main() -> None:
-    page = PAGE.read_text()
-    if sys.argv[1:] != ["--check"]:
-        PAGE.write_text(generate(page))
-    elif generate(page) != page:
-        sys.exit(f"{PAGE.relative_to(ROOT)}: out of date; run scripts/docs/metrics.py")
+    write_or_check(PAGE, generate(PAGE.read_text()), "scripts/docs/metrics.py")
 
 
 if __name__ == "__main__":

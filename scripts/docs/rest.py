@@ -5,14 +5,12 @@ With --check, it changes nothing, and fails if the page is out of date. A commen
 the routes with a tag, the keys of their request bodies, or the keys of a schema."""
 import itertools
 import re
-import sys
 from collections.abc import Iterable, Iterator
-from pathlib import Path
 from typing import Any
 
 import yaml
+from generated import ROOT, write_or_check
 
-ROOT = Path(__file__).resolve().parents[2]
 PAGE = ROOT / "docs/reference/rest.md"
 API = yaml.safe_load((ROOT / "docs/reference/openapi.yaml").read_text())
 TABLE = re.compile(r"^(<!-- scripts/docs/rest\.py: (\w+) (\w+) -->\n\n\|.*\n\|.*\n)(?:\|.*\n)*", re.MULTILINE)
@@ -53,12 +51,8 @@ def keys(schema: str) -> Iterator[str]:
 
 def main() -> None:
     lists = {"routes": routes, "bodies": bodies, "keys": keys}
-    page = PAGE.read_text()
-    generated = TABLE.sub(lambda table: table[1] + "".join(lists[table[2]](table[3])), page)
-    if sys.argv[1:] != ["--check"]:
-        PAGE.write_text(generated)
-    elif generated != page:
-        sys.exit(f"{PAGE.relative_to(ROOT)}: out of date; run scripts/docs/rest.py")
+    page = TABLE.sub(lambda table: table[1] + "".join(lists[table[2]](table[3])), PAGE.read_text())
+    write_or_check(PAGE, page, "scripts/docs/rest.py")
 
 
 if __name__ == "__main__":
