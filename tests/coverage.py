@@ -47,12 +47,14 @@ def branches():
     """(source, line, function, index, taken) of each branch of each program source."""
     notes = [n for n in sorted(objects.rglob("*.gcno")) if n.relative_to(objects).parts[0] != "tests"]
     for note in notes:
+        own = str(note.relative_to(objects).with_suffix(".c"))
+        if not pathlib.Path(own).exists():  # the object of a source that has been moved or deleted
+            continue
         # Tests that drop root create these in advance (tests/unit/support/pg_node.c); gcov rejects an empty one.
         counts = note.with_suffix(".gcda")
         if counts.exists() and counts.stat().st_size == 0:
             counts.unlink()
         said = subprocess.run(["gcov", "-b", "-j", "-t", str(note)], capture_output=True, text=True, check=True).stdout
-        own = str(note.relative_to(objects).with_suffix(".c"))
         for file in json.loads(said)["files"]:
             if file["file"] != own:
                 continue
