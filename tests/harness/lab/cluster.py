@@ -27,7 +27,7 @@ class Timeout(Exception):
     pass
 
 
-def wait_for(what, look, timeout, pause=None):
+def wait_for(what, look, timeout, pause=None, slows_writer=True):
     """Waits until look() is true and returns it; else says what was seen last."""
     end = time.monotonic() + timeout
     last = None
@@ -43,7 +43,8 @@ def wait_for(what, look, timeout, pause=None):
             if time.monotonic() > end:
                 raise Timeout(f"{what}: not within {timeout} s; last seen: {last!r}")
             waited = polled - end + timeout
-            if waited > 1:
+            if waited > 1 and slows_writer:
+                slows_writer = False
                 slowed.enter_context(pace.long_wait())
             time.sleep(pace.poll_pause(waited, time.monotonic() - polled) if pause is None else pause)
 

@@ -15,7 +15,9 @@ def run(*argv, timeout=60, check=True, stdin=None):
         raise CommandFailed(f"{' '.join(argv)}: not done within {timeout} s") from None
     if check and done.returncode != 0:
         said = (done.stdout + done.stderr).strip()
-        raise CommandFailed(f"{' '.join(argv)}: exit {done.returncode}: {said[-2000:]}", said)
+        # Summaries show only the first line, so the error precedes the output.
+        shown = f"{done.stderr.strip()[-2000:]}\n{done.stdout.strip()[-2000:]}".strip()
+        raise CommandFailed(f"{' '.join(argv)}: exit {done.returncode}: {shown}", said)
     return done.stdout.strip()
 
 

@@ -1,11 +1,12 @@
 """Cases share the CPU. Where no time is measured, the harness polls less often and the members use less of it."""
 import contextlib
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 PAUSE_S = 0.02
 SLOW_WRITE_S = 0.25
+REST_S = 0.05
 
 relaxed = False
 cheap_logins = False
@@ -26,8 +27,10 @@ def long_wait() -> Iterator[None]:
         _case_acts.set()
 
 
-def rest_during_long_wait() -> None:
-    _case_acts.wait(SLOW_WRITE_S)
+def rest_during_long_wait(may_rest: Callable[[], bool]) -> None:
+    for _ in range(round(SLOW_WRITE_S / REST_S)):
+        if not may_rest() or _case_acts.wait(REST_S):
+            return
 
 
 def poll_pause(waited: float, poll_took: float) -> float:

@@ -108,8 +108,7 @@ class Writer:
                         else:
                             self.acks.append(Ack(sent, now, node.name, timeline, lane, number))
                         time.sleep(self.pause)
-                        if self.rests and self.possible == {node}:
-                            pace.rest_during_long_wait()
+                        pace.rest_during_long_wait(lambda: self.rests and self.possible == {node})
             except psycopg2.Error:
                 self.lost_answers += 1
                 self.failures.append((time.monotonic(), node.name))

@@ -53,7 +53,7 @@ def wait_names(primary: Node, value: str) -> None:
 
 def wait_commits(writer: Writer, count: int = 200) -> None:
     before = len(writer.acks)
-    wait_for(f"{count} more commits", lambda: len(writer.acks) > before + count, 30)
+    wait_for(f"{count} more commits", lambda: len(writer.acks) > before + count, 30, slows_writer=False)
 
 
 def wait_confirmed_twice(cluster: Cluster) -> None:
