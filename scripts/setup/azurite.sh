@@ -4,8 +4,8 @@ set -eu
 # shellcheck source=common.sh
 . "$(dirname -- "$0")/common.sh"
 
-version=3.37.0
-node=$("$repo/scripts/setup/conda.sh" nodejs=22)
+version=3.38.0
+node=$("$repo/scripts/setup/conda.sh" nodejs=26)
 folder=${PGVIGIL_CACHE:-$HOME/.cache/pgvigil}/azurite-$version
 if [ ! -d "$folder" ]; then
 	step azurite "installing Azurite $version" env "PATH=$node/bin:$PATH" \

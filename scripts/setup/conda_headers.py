@@ -12,7 +12,7 @@ from rattler.package_streaming import download_and_extract
 
 # The structures that the library reads are the same in every minor release.
 PACKAGES = {
-    "16": ("libpq-16.14-h3c8a8f5_0", "c851d338247c37d3afdd6469e724217077670b68af1976ce3143b565f157332a"),
+    "16": ("libpq-16.15-hb2dfd55_0", "95637692228cc40949204eca4128098e72e2bbd07d68342426ea5c42ecac3ab8"),
     "18": ("libpq-18.6-h3883810_3", "60fa3b973f6f68a367171336382d801404ee7b38c987c3b6a55c207086f736de"),
 }
 
