@@ -241,7 +241,7 @@ void short_lease_rewrite_txn(const struct short_lease *lease, const struct lease
 
 int64_t short_lease_in_force_ms(const struct short_lease *lease)
 {
-    return lease->granted && next_ask(lease) == SHORT_GRANT ? lease->terms.length_ms : 0;
+    return lease->granted && !lease->abandoned ? lease->terms.length_ms : 0;
 }
 
 bool short_lease_has_lapsed(const struct short_lease *lease, struct mono now)

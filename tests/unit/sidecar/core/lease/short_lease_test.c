@@ -163,8 +163,9 @@ START_TEST(it_is_returned_when_a_condition_ends)
     ck_assert(short_lease_take_effects(&lease).arm);
     struct short_effects effects = tick();
     ck_assert(effects.ask && !effects.rewrite && lease.request.ask == SHORT_RETURN);
-    ck_assert(lease.halt.revision == RECORD && short_lease_in_force_ms(&lease) == 0);
+    ck_assert(lease.halt.revision == RECORD && short_lease_in_force_ms(&lease) == 2000);
     ck_assert(reply(SHORT_AGREED).send_deadline && lease.halt.revision == 0);
+    ck_assert_int_eq(short_lease_in_force_ms(&lease), 0);
     ck_assert(!short_lease_has_lapsed(&lease, MONO_NEVER));
 }
 
@@ -336,6 +337,8 @@ START_TEST(a_lease_is_not_in_force_before_its_first_grant)
     ck_assert_int_eq(short_lease_in_force_ms(&asked), 0);
     asked.granted = true;
     ck_assert_int_eq(short_lease_in_force_ms(&asked), 2000);
+    asked.abandoned = true;
+    ck_assert_int_eq(short_lease_in_force_ms(&asked), 0);
 }
 END_TEST
 
