@@ -224,12 +224,18 @@ static struct ctl_answer deliver_request(struct ctl *ctl, const struct ctl_clust
          first = false) {
         (void)fflush(stdout);
         if (first)
-            (void)fprintf(stderr, "Note: cannot reach %s (%s); trying again for %d s\n",
+            (void)fprintf(stderr, "Note: cannot reach %s (%s); trying again for about %d s\n",
                           request->leader, answer.error, DNS_CACHE_MS / 1000);
         loop_run_for(ctl->loop, RESEND_MS);
         auto_cluster struct ctl_cluster now = { 0 };
-        if (ctl_cluster_load(ctl, &now, NULL) != ERR_OK || !text_equal(now.leader, request->leader))
+        if (ctl_cluster_load(ctl, &now, NULL) != ERR_OK)
+            continue;
+        if (!text_equal(now.leader, request->leader)) {
+            (void)text_copy(answer.error, sizeof(answer.error),
+                            "that member no longer leads, and the request was not sent; check "
+                            "\"pgvigilctl list\" before you repeat it");
             break;
+        }
         ctl_answer_done(&answer);
         answer = post_request(ctl, &now, request);
     }
