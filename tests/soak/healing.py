@@ -186,6 +186,8 @@ class Healing:
             return "the mistakes are corrected"
         if source.code == "config-rejected" and not site.corrected:
             return None  # it blames settings that are valid
+        if source.code == "setting-ignored":
+            return None  # a corrected error is reloaded without the message's command
         if source == ("alarm", self.workload.primary.name, "slot-failing") and self.consumers:
             return None if site.paused else self._recreate_slot(self.workload.primary, message)
         if not site.paused:

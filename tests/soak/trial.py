@@ -224,7 +224,7 @@ class Trial:
             if applied or (alone and not isinstance(error, NoSuchProcess)):
                 raise
             self.steps_skipped += 1
-            site.log(f"{name} is skipped: {str(error).splitlines()[-1][-120:]}")
+            site.log(f"{name} is skipped: {(error.said or str(error)).splitlines()[-1][-120:]}")
         else:
             site.round.events.append(Event(step.kind, node.name, began, time.monotonic(), kind.disrupts, kind.planned))
             self.steps_taken += 1
