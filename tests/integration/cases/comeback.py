@@ -7,6 +7,7 @@ from lab import stall
 from lab.cluster import BIN, DATA, wait_for
 from lab.docker import docker
 from lab.proc import SIDECAR
+from scenarios import evidence
 from scenarios.members import restart_sidecar, roles, streaming
 from scenarios.promotion import follow_remote
 from scenarios.rejoin import ASYNC, PGDATA, catch_up, kill_postmaster, timeline, up
@@ -199,11 +200,15 @@ def login_refused(context):
 
 @case("restore-command-fatal", short=True)
 def restore_command_fatal(context):
-    """restore_command exits with 255. A member of /sync leads without the archive, and the other rejoins."""
+    """restore_command exits with 255. A member of /sync leads without the archive, and the other rejoins.
+    If the command ends the standby before the primary has released its key, the primary restarts in place."""
     primary, _ = up(context, shared=True, dcs={"postgresql": SSH_LIKE})
+    starts = evidence.planned(primary, "start primary")
     primary.exec("touch", "/shared/down")
     kill_postmaster(primary)
-    wait_for("a new timeline", lambda: context.writer.acks[-1].timeline != context.writer.acks[0].timeline, 60)
+    wait_for("a new timeline, or a restart in place",
+             lambda: context.writer.acks[-1].timeline != context.writer.acks[0].timeline
+             or evidence.planned(primary, "start primary") > starts, 60)
     context.settle()
 
 

@@ -64,6 +64,7 @@ def at_segment_boundary(context):
 def twice(context):
     """The pg_rewind of PostgreSQL 19 keeps the segments before a fork, also those that an earlier rewind has cut."""
     old, new = rewind_without_fork_segment(context)
+    wait_for("its sidecar to see it running", lambda: old.rest("/replica")[0] == 200, 30)
     new.ctl("switchover", "--force", "--candidate", old.name)
     wait_for("streaming", lambda: new.name in streaming(old), 60, 0.5)
     catch_up(old, new)
