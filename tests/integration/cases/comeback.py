@@ -198,17 +198,32 @@ def login_refused(context):
     assert not context.writer.missing(context.cluster.wait_healthy())
 
 
-@case("restore-command-fatal", short=True)
-def restore_command_fatal(context):
-    """restore_command exits with 255. A member of /sync leads without the archive, and the other rejoins.
-    If the command ends the standby before the primary has released its key, the primary restarts in place."""
-    primary, _ = up(context, shared=True, dcs={"postgresql": SSH_LIKE})
+def crash_without_archive(context, primary):
+    """False if the command has ended the standby before the primary released its key. That one restarts in place."""
+    def promoted():
+        return context.writer.acks[-1].timeline != context.writer.acks[0].timeline
+
     starts = evidence.planned(primary, "start primary")
     primary.exec("touch", "/shared/down")
     kill_postmaster(primary)
     wait_for("a new timeline, or a restart in place",
-             lambda: context.writer.acks[-1].timeline != context.writer.acks[0].timeline
-             or evidence.planned(primary, "start primary") > starts, 60)
+             lambda: promoted() or evidence.planned(primary, "start primary") > starts, 60)
+    return promoted()
+
+
+@case("restore-command-fatal", short=True)
+def restore_command_fatal(context):
+    """restore_command exits with 255. A member of /sync leads without the archive, and the other rejoins."""
+    primary, standby = up(context, shared=True, dcs={"postgresql": SSH_LIKE})
+    for _ in range(3):
+        if crash_without_archive(context, primary):
+            break
+        primary.exec("rm", "/shared/down")
+        wait_for("streaming", lambda: standby.name in streaming(primary), 60)
+        wait_for("restore_command", lambda: standby.sql("show restore_command") != [("",)], 60)
+        context.cluster.wait_healthy()
+    else:
+        raise AssertionError("the primary has restarted in place three times")
     context.settle()
 
 
