@@ -1,5 +1,4 @@
 /* Blocking requests to the members and to etcd. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -162,19 +161,4 @@ enum err_code ctl_etcd_txn(struct ctl *ctl, struct etcd_txn *txn, int64_t timeou
     if (wait.code == ERR_OK)
         *ret_succeeded = wait.succeeded;
     return wait.code;
-}
-
-int ctl_command_leader(struct ctl *ctl, const json_t *leader, const char *path, const json_t *body,
-                       int64_t timeout_ms)
-{
-    auto_answer struct ctl_answer answer =
-        ctl_member_request(ctl, "POST", leader, path, body, timeout_ms);
-    if (answer.code != ERR_OK)
-        return ctl_fail("%s: %s", answer.url, answer.error);
-    if (answer.status == 501)
-        return ctl_fail("the leader runs a version without this command; finish the upgrade first");
-    if (answer.status != 200)
-        return ctl_fail("status %d: %s", answer.status, answer.body);
-    printf("Success: %s\n", answer.body);
-    return CTL_OK;
 }

@@ -4,14 +4,12 @@
 #include <string.h>
 
 #include "base/clean.h"
-#include "base/clock.h"
 #include "base/mem.h"
 #include "cluster/rest.h"
 #include "ctl/ctl.h"
 #include "ctl/operation.h"
 
 enum { SWITCHOVER_TIMEOUT_MS = 90000, LEADERLESS_TIMEOUT_MS = 20000, WAIT_MS = 900000 };
-enum { DNS_CACHE_MS = 35000, RESEND_MS = 500 };
 
 struct switchover_request {
     bool failover;
@@ -205,48 +203,20 @@ static struct ctl_answer post_request(struct ctl *ctl, const struct ctl_cluster 
         json_object_set_new(body, "accept_delay", json_true());
     if (ctl->args.n_dead > 0)
         json_object_set_new(body, "dead", ctl_dead_members(&ctl->args));
-    return ctl_rest_request(ctl, "POST", request_target_url(ctl, cluster, request),
-                            request->failover ? REST_FAILOVER QUERY_ASYNC
-                                              : REST_SWITCHOVER QUERY_ASYNC,
-                            body, SWITCHOVER_TIMEOUT_MS);
-}
-
-/* DNS caches a recreated pod's former address, or its absence, so a switchover that was not sent is
- * repeated while that member leads. A failover is not, because it could arrive after the leader's
- * loss, and would then accept a loss (S1). */
-static struct ctl_answer deliver_request(struct ctl *ctl, const struct ctl_cluster *cluster,
-                                         const struct switchover_request *request)
-{
-    struct mono until = mono_add(clock_mono(), DNS_CACHE_MS);
-    struct ctl_answer answer = post_request(ctl, cluster, request);
-    for (bool first = true; answer.code == ERR_UNREACHABLE && !answer.unverified &&
-                            !request->failover && mono_before(clock_mono(), until);
-         first = false) {
-        (void)fflush(stdout);
-        if (first)
-            (void)fprintf(stderr, "Note: cannot reach %s (%s); trying again for about %d s\n",
-                          request->leader, answer.error, DNS_CACHE_MS / 1000);
-        loop_run_for(ctl->loop, RESEND_MS);
-        auto_cluster struct ctl_cluster now = { 0 };
-        if (ctl_cluster_load(ctl, &now, NULL) != ERR_OK)
-            continue;
-        if (!text_equal(now.leader, request->leader)) {
-            (void)text_copy(answer.error, sizeof(answer.error),
-                            "that member no longer leads, and the request was not sent; check "
-                            "\"pgvigilctl list\" before you repeat it");
-            break;
-        }
-        ctl_answer_done(&answer);
-        answer = post_request(ctl, &now, request);
-    }
-    return answer;
+    const char *path = request->failover ? REST_FAILOVER QUERY_ASYNC : REST_SWITCHOVER QUERY_ASYNC;
+    const json_t *leader = ctl_cluster_leader(cluster);
+    /* A failover is sent once: after the leader's loss, a late one would accept a loss (S1). */
+    if (request->failover || ctl_member_url(leader)[0] == '\0')
+        return ctl_rest_request(ctl, "POST", request_target_url(ctl, cluster, request), path, body,
+                                SWITCHOVER_TIMEOUT_MS);
+    return ctl_leader_request(ctl, "POST", leader, path, body, SWITCHOVER_TIMEOUT_MS);
 }
 
 static int send_request(struct ctl *ctl, const struct ctl_cluster *cluster,
                         const struct switchover_request *request)
 {
     const char *what = request->failover ? "Failover" : "Switchover";
-    auto_answer struct ctl_answer answer = deliver_request(ctl, cluster, request);
+    auto_answer struct ctl_answer answer = post_request(ctl, cluster, request);
     if (answer.code != ERR_OK)
         return ctl_fail("%s failed: %s: %s", what, answer.url, answer.error);
     if (answer.status != 200 && answer.status != 202)

@@ -203,16 +203,16 @@ static void change_reply(void *arg)
 }
 
 /* The leader's address is wrong at first, as from a DNS cache. */
-START_TEST(only_a_switchover_waits_for_its_leader)
+START_TEST(all_but_a_failover_wait_for_the_leader)
 {
     static const struct {
         int (*command)(struct ctl *);
         const char *later_leader;
         bool arrives;
     } rows[] = {
-        { ctl_cmd_switchover, "a", true },
-        { ctl_cmd_switchover, "c", false },
-        { ctl_cmd_failover, "a", false },
+        { ctl_cmd_switchover, "a", true }, { ctl_cmd_switchover, "c", false },
+        { ctl_cmd_failover, "a", false },  { ctl_cmd_reconnect, "a", true },
+        { ctl_cmd_reconnect, "c", false },
     };
     static constexpr char members[] =
         "{\"members\":[{\"name\":\"%s\",\"role\":\"leader\",\"api_url\":\"%s\"},"
@@ -237,6 +237,25 @@ START_TEST(only_a_switchover_waits_for_its_leader)
     source_free(timer);
     rest_stub_stop(&cluster);
     rest_stub_stop(&leader);
+    ctl_close(&ctl);
+}
+END_TEST
+
+START_TEST(a_request_for_a_former_leader_is_not_sent)
+{
+    struct rest_stub cluster, gone;
+    struct ctl ctl = { .loop = loop_new() };
+    ctl.http = http_new(ctl.loop, 1000);
+    rest_stub_start(&cluster, ctl.loop, "{\"members\":[{\"name\":\"c\",\"role\":\"leader\"}]}");
+    rest_stub_start(&gone, ctl.loop, NULL);
+    rest_stub_stop(&gone);
+    ctl.args.rest = cluster.url;
+    auto_json json_t *former = json_pack("{s:s,s:s}", "name", "a", "api_url", gone.url);
+    auto_answer struct ctl_answer answer =
+        ctl_leader_request(&ctl, "POST", former, "/switchover", former, 1000);
+    ck_assert_int_eq(answer.code, ERR_UNREACHABLE);
+    ck_assert_ptr_nonnull(strstr(answer.error, "may no longer lead; check \"pgvigilctl list\""));
+    rest_stub_stop(&cluster);
     ctl_close(&ctl);
 }
 END_TEST
@@ -473,7 +492,8 @@ int main(void)
     tcase_add_test(tcase, schedules);
     tcase_add_test(tcase, patronictls_file);
     tcase_add_test(tcase, flushes);
-    tcase_add_loop_test(tcase, only_a_switchover_waits_for_its_leader, 0, 3);
+    tcase_add_loop_test(tcase, all_but_a_failover_wait_for_the_leader, 0, 5);
+    tcase_add_test(tcase, a_request_for_a_former_leader_is_not_sent);
     tcase_add_test(tcase, pretty_table);
     tcase_add_test(tcase, pretty_cells);
     tcase_add_test(tcase, machine_tables);
