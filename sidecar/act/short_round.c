@@ -26,6 +26,7 @@ struct short_round {
     struct dcs_txn *rewrites[LIMIT_ENDPOINTS]; /* by etcd endpoint; NULL: none is under way */
 
     int64_t logged_ms;          /* the length in force that was last logged */
+    bool logged_late;           /* its abandonment was logged */
     char failure[LIMIT_REASON]; /* of the last request; "": it succeeded */
 };
 
@@ -37,20 +38,20 @@ static void log_change(struct short_round *round)
 {
     const struct short_lease *lease = round->lease;
     int64_t length_ms = short_lease_in_force_ms(lease);
-    if (length_ms == round->logged_ms)
-        return;
-    round->logged_ms = length_ms;
-    if (length_ms != 0)
-        log_info("short lease: granted by %s, which takes over %d ms after a loss of this node",
-                 lease->terms.grantor, (int)length_ms);
-    else if (lease->abandoned)
+    bool late = length_ms != 0 && lease->abandoned;
+    if (late && !round->logged_late)
         log_warn(
             "short lease: %s has not renewed it in time (%s); until it has responded for %d s, a "
             "failover takes ttl",
             lease->terms.grantor, round->failure[0] != '\0' ? round->failure : "no response",
             (int)(lease->quiet_ms / 1000));
-    else
+    else if (length_ms != round->logged_ms && length_ms != 0)
+        log_info("short lease: granted by %s, which takes over %d ms after a loss of this node",
+                 lease->terms.grantor, (int)length_ms);
+    else if (length_ms != round->logged_ms)
         log_info("short lease: ended");
+    round->logged_ms = length_ms;
+    round->logged_late = late;
 }
 
 /* Any status but 200 shows that the request was not agreed to. */

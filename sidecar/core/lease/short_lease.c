@@ -223,6 +223,8 @@ void short_lease_on_reply(struct short_lease *lease, enum short_answer answer, i
         move_deadline(lease, lease->asked_at);
         if (mono_diff(now, lease->began_at) >= SHORT_QUIET_MAX_MS && !lease->abandoned)
             lease->quiet_ms = 0;
+        if (terms_have_changed(lease)) /* the return has waited for this reply */
+            arm_timer(lease, now);
     } else if (answer == SHORT_REFUSED && !lease->abandoned) {
         abandon(lease);
         lease->effects.rewrite = true;
@@ -241,7 +243,7 @@ void short_lease_rewrite_txn(const struct short_lease *lease, const struct lease
 
 int64_t short_lease_in_force_ms(const struct short_lease *lease)
 {
-    return lease->granted && !lease->abandoned ? lease->terms.length_ms : 0;
+    return lease->granted ? lease->terms.length_ms : 0;
 }
 
 bool short_lease_has_lapsed(const struct short_lease *lease, struct mono now)

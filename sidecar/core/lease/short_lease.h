@@ -71,8 +71,8 @@ int64_t short_lease_timeout_ms(const struct short_lease *lease);
 /* Builds the transaction that gives the holder record a new revision. */
 void short_lease_rewrite_txn(const struct short_lease *lease, const struct lease *own,
                              struct txn *txn);
-/* Returns the length of a granted short lease, or 0. An abandoned one gives 0, although it binds until
- * it is returned or the record is rewritten. */
+/* Returns the length of a granted short lease, or 0. An abandoned one binds until it is returned or
+ * the record is rewritten. */
 int64_t short_lease_in_force_ms(const struct short_lease *lease);
 /* Has the short deadline passed, so that another member may lead although the lease in etcd lasts? */
 bool short_lease_has_lapsed(const struct short_lease *lease, struct mono now);

@@ -169,6 +169,19 @@ START_TEST(it_is_returned_when_a_condition_ends)
     ck_assert(!short_lease_has_lapsed(&lease, MONO_NEVER));
 }
 
+START_TEST(a_return_follows_the_request_that_was_under_way)
+{
+    hold();
+    ck_assert(tick().ask && lease.request.ask == SHORT_GRANT);
+    view.policy.short_lease_ms = 0;
+    observe();
+    ck_assert(!tick().ask);
+    struct short_effects effects = reply(SHORT_AGREED);
+    ck_assert(effects.arm && mono_diff(effects.timer, view.now) == 0);
+    short_lease_on_timer(&lease, view.now);
+    ck_assert(short_lease_take_effects(&lease).ask && lease.request.ask == SHORT_RETURN);
+}
+
 START_TEST(none_begins_for_a_server_that_does_not_serve)
 {
     lead();
@@ -338,7 +351,7 @@ START_TEST(a_lease_is_not_in_force_before_its_first_grant)
     asked.granted = true;
     ck_assert_int_eq(short_lease_in_force_ms(&asked), 2000);
     asked.abandoned = true;
-    ck_assert_int_eq(short_lease_in_force_ms(&asked), 0);
+    ck_assert_int_eq(short_lease_in_force_ms(&asked), 2000);
 }
 END_TEST
 
@@ -351,6 +364,7 @@ int main(void)
     tcase_add_test(tcase, a_cpu_limit_lengthens_the_lease_by_its_margin);
     tcase_add_loop_test(tcase, none_begins_without_its_conditions, 0, CONDITIONS);
     tcase_add_loop_test(tcase, it_is_returned_when_a_condition_ends, 0, CONDITIONS + 2);
+    tcase_add_test(tcase, a_return_follows_the_request_that_was_under_way);
     tcase_add_test(tcase, none_begins_for_a_server_that_does_not_serve);
     tcase_add_test(tcase, the_grantor_stays_while_it_may);
     tcase_add_test(tcase, a_revision_is_used_once);
