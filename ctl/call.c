@@ -1,4 +1,5 @@
 /* Blocking requests to the members and to etcd. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -161,4 +162,16 @@ enum err_code ctl_etcd_txn(struct ctl *ctl, struct etcd_txn *txn, int64_t timeou
     if (wait.code == ERR_OK)
         *ret_succeeded = wait.succeeded;
     return wait.code;
+}
+
+int ctl_print_answer(const struct ctl_answer *answer)
+{
+    if (answer->code != ERR_OK)
+        return ctl_fail("%s: %s", answer->url, answer->error);
+    if (answer->status == 501)
+        return ctl_fail("the leader runs a version without this command; finish the upgrade first");
+    if (answer->status != 200)
+        return ctl_fail("status %d: %s", answer->status, answer->body);
+    printf("Success: %s\n", answer->body);
+    return CTL_OK;
 }

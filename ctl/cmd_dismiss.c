@@ -40,5 +40,8 @@ int ctl_cmd_dismiss(struct ctl *ctl)
             "Are you sure you want to dismiss %s %s? A promotion gives up the commits that only it has.",
             args->names[0], args->names[1]))
         return ctl_fail("Aborted dismissal");
-    return ctl_command_leader(ctl, leader, REST_DISMISS, body, DISMISS_TIMEOUT_MS);
+    /* It is sent once, because a late one could overtake its undo. */
+    auto_answer struct ctl_answer answer =
+        ctl_member_request(ctl, "POST", leader, REST_DISMISS, body, DISMISS_TIMEOUT_MS);
+    return ctl_print_answer(&answer);
 }

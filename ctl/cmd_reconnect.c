@@ -13,5 +13,7 @@ int ctl_cmd_reconnect(struct ctl *ctl)
     if (leader == NULL)
         return ctl_fail("the cluster has no leader; run \"pgvigilctl doctor\"");
     auto_json json_t *body = json_object();
-    return ctl_command_leader(ctl, leader, REST_POOLER_RECONNECT, body, RECONNECT_TIMEOUT_MS);
+    auto_answer struct ctl_answer answer =
+        ctl_leader_request(ctl, "POST", leader, REST_POOLER_RECONNECT, body, RECONNECT_TIMEOUT_MS);
+    return ctl_print_answer(&answer);
 }

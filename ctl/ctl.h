@@ -112,6 +112,8 @@ struct ctl_answer ctl_rest_request(struct ctl *ctl, const char *method, const ch
 /* The same for a request that no other member may carry out. */
 struct ctl_answer ctl_member_request(struct ctl *ctl, const char *method, const json_t *member,
                                      const char *path, const json_t *body, int64_t timeout_ms);
+/* Prints the leader's reply to a command, and returns the exit status. */
+int ctl_print_answer(const struct ctl_answer *answer);
 /* The JSON body of a response with status 200 (new reference), or NULL. */
 json_t *ctl_answer_json(const struct ctl_answer *answer);
 /* The JSON body of a GET, whatever the HTTP status (new reference), or NULL. */
@@ -121,9 +123,6 @@ json_t *ctl_get_json(struct ctl *ctl, const char *api_url, const char *path, int
  * sent is repeated for about 35 s while that member leads. It must do no harm if it arrives late. */
 struct ctl_answer ctl_leader_request(struct ctl *ctl, const char *method, const json_t *leader,
                                      const char *path, const json_t *body, int64_t timeout_ms);
-/* Posts such a request, prints the reply, and returns the exit status. */
-int ctl_command_leader(struct ctl *ctl, const json_t *leader, const char *path, const json_t *body,
-                       int64_t timeout_ms);
 
 /* Waits between two looks at something that began at `began`. The pause grows with that time. */
 void ctl_poll_pause(struct ctl *ctl, struct mono began);

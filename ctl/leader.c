@@ -1,4 +1,4 @@
-/* Requests that only the leader may carry out. */
+/* Repeats a request until it reaches the leader. */
 #include <stdio.h>
 
 #include "base/clock.h"
@@ -41,19 +41,4 @@ struct ctl_answer ctl_leader_request(struct ctl *ctl, const char *method, const 
                         "the request was not sent, and that member may no longer lead; check "
                         "\"pgvigilctl list\" before you repeat it");
     return answer;
-}
-
-int ctl_command_leader(struct ctl *ctl, const json_t *leader, const char *path, const json_t *body,
-                       int64_t timeout_ms)
-{
-    auto_answer struct ctl_answer answer =
-        ctl_leader_request(ctl, "POST", leader, path, body, timeout_ms);
-    if (answer.code != ERR_OK)
-        return ctl_fail("%s: %s", answer.url, answer.error);
-    if (answer.status == 501)
-        return ctl_fail("the leader runs a version without this command; finish the upgrade first");
-    if (answer.status != 200)
-        return ctl_fail("status %d: %s", answer.status, answer.body);
-    printf("Success: %s\n", answer.body);
-    return CTL_OK;
 }

@@ -75,9 +75,8 @@ enum err_code drill_switch_over(struct drill *drill, struct err *err)
     const struct ctl_wait wait = { ctl_member_url(ctl_cluster_leader(&cluster)), &cluster,
                                    SWITCHOVER_MS };
     auto_json json_t *body = json_pack("{s:s}", "leader", cluster.leader);
-    auto_answer struct ctl_answer answer =
-        ctl_leader_request(drill->ctl, "POST", ctl_cluster_leader(&cluster),
-                           REST_SWITCHOVER QUERY_ASYNC, body, SWITCHOVER_MS);
+    auto_answer struct ctl_answer answer = ctl_rest_request(
+        drill->ctl, "POST", wait.api_url, REST_SWITCHOVER QUERY_ASYNC, body, SWITCHOVER_MS);
     struct operation operation;
     if (answer.code != ERR_OK)
         return err_set(err, answer.code, "%s: %s", answer.url, answer.error);

@@ -351,7 +351,7 @@ static void add_pgvigil_metrics(struct metrics *to, const struct api_state *stat
         left);
     add_duration(
         to, "pgvigil_short_lease_seconds",
-        "Length of the short lease that this leader holds, 0 if a lost node would be replaced only after ttl.",
+        "Length of the short lease that binds this leader. With 0, a lost node is replaced only after ttl.",
         state->short_lease != NULL ? short_lease_in_force_ms(state->short_lease) : 0);
     if (state->longest_cycle_ms != NULL)
         add_duration(to, "pgvigil_longest_cycle_seconds",

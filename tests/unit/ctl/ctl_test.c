@@ -203,7 +203,7 @@ static void change_reply(void *arg)
 }
 
 /* The leader's address is wrong at first, as from a DNS cache. */
-START_TEST(all_but_a_failover_wait_for_the_leader)
+START_TEST(only_harmless_requests_wait_for_the_leader)
 {
     static const struct {
         int (*command)(struct ctl *);
@@ -492,7 +492,7 @@ int main(void)
     tcase_add_test(tcase, schedules);
     tcase_add_test(tcase, patronictls_file);
     tcase_add_test(tcase, flushes);
-    tcase_add_loop_test(tcase, all_but_a_failover_wait_for_the_leader, 0, 5);
+    tcase_add_loop_test(tcase, only_harmless_requests_wait_for_the_leader, 0, 5);
     tcase_add_test(tcase, a_request_for_a_former_leader_is_not_sent);
     tcase_add_test(tcase, pretty_table);
     tcase_add_test(tcase, pretty_cells);
