@@ -68,7 +68,7 @@ integration: $(call needs,integration,$(CASE))
 check-all $(if $(filter 2,$(TIER)),check-clusters): $(call needs,integration)
 check-long: upgrade-postgres
 check-features check-ci: upgrade-postgres s3-server compose-program
-bench: upgrade-postgres s3-server
+bench: upgrade-postgres s3-server patroni-next
 bench-backups: s3-server
 kube-check: $(call needs,kube,$(CASE))
 check-all: $(call needs,kube)

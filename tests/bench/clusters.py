@@ -1,4 +1,4 @@
-"""The clusters that are measured: ours with external etcd, and Debian's Patroni on the same machine, PostgreSQL and
+"""The clusters that are measured: ours with external etcd, and Patroni on the same machine, PostgreSQL and
 etcd; both with the interface of lab.cluster."""
 import json
 import time
@@ -6,6 +6,7 @@ import urllib.request
 
 import yaml
 
+from lab import patroni
 from lab.cluster import BIN, PASSWORDS, Cluster, Node, wait_for
 from lab.docker import docker
 
@@ -85,7 +86,9 @@ class PatroniNode(Node):
         docker("create", "--name", self.container, "--hostname", self.name, "--network", self.cluster.network,
                "--ip", self.ip, "--label", f"pgvigil={self.cluster.name}", "--shm-size", "256m", "--user", "postgres",
                "-v", f"{self.volume}:{PATRONI_HOME}", "-w", PATRONI_HOME, "--entrypoint", "patroni", *self.docker_options,
-               self.cluster.image, "/etc/patroni-bench/pgvigil.yml")
+               "-e", "PYTHONPATH=/opt", self.cluster.image, "/etc/patroni-bench/pgvigil.yml")
+        if self.cluster.latest:
+            docker("cp", str(patroni.latest_package()), f"{self.container}:/opt/")
         self.configure(self.cluster.config_of(self))
 
     def configure(self, config):
@@ -107,10 +110,12 @@ class PatroniNode(Node):
 
 
 class PatroniCluster(Cluster):
-    """Patroni at its floor (ttl 20, loop_wait 1, retry_timeout 3), synchronous as ours is, on three etcd members."""
+    """Patroni at its floor (ttl 20, loop_wait 1, retry_timeout 3), synchronous as ours is, on three etcd members.
+    Without `latest`, it is Debian's."""
 
-    def __init__(self, name, lane, etcd_image, data=2, dcs=None):
+    def __init__(self, name, lane, etcd_image, data=2, dcs=None, latest=True):
         super().__init__(name, lane, ttl=20, image=PATRONI_IMAGE, dcs=dcs)
+        self.latest = latest
         self.image_of_etcd = etcd_image
         self.nodes = [PatroniNode(self, f"n{n}", n, False) for n in range(1, data + 1)]
         self.voters = []

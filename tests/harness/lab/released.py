@@ -12,6 +12,7 @@ from typing import NamedTuple
 from .docker import CommandFailed, docker, run
 
 REPOSITORY = Path(__file__).resolve().parents[3]
+CACHE = Path(os.environ.get("PGVIGIL_CACHE") or Path.home() / ".cache/pgvigil")
 
 
 class Version(NamedTuple):
@@ -64,9 +65,8 @@ def _build(version: Version, folder: Path) -> None:
 
 def tree(version: Version = V0_1_0) -> Path:
     """The release's source tree, with its programs in build/."""
-    cache = Path(os.environ.get("PGVIGIL_CACHE") or Path.home() / ".cache/pgvigil")
-    cache.mkdir(parents=True, exist_ok=True)
-    folder = cache / f"release-{version.tag}"
+    CACHE.mkdir(parents=True, exist_ok=True)
+    folder = CACHE / f"release-{version.tag}"
     with open(f"{folder}.lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not folder.exists():

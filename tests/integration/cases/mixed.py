@@ -1,7 +1,6 @@
 """Patroni, from Debian or PyPI, and pgvigil in one cluster, on one configuration file: docs/install/migration.md."""
 import json
 import os
-import pathlib
 import re
 import select
 import signal
@@ -13,6 +12,7 @@ import psycopg2.extras
 import yaml
 from clusters import PATRONI, PATRONI_IMAGE, ClusterOnEtcd
 
+from lab import patroni
 from lab.cluster import BIN, PASSWORDS, Node, wait_for
 from lab.docker import CommandFailed, docker
 from lab.machine import REPOSITORY
@@ -22,7 +22,6 @@ from scenarios.etcd import theirs_etcd
 from . import case, now
 
 NEEDS = "patroni-next"
-NEXT = "5.0.0"
 CONFIG = "/etc/patroni/config.yml"
 HOME = "/var/lib/postgresql"
 PGDATA = f"{HOME}/17/main"
@@ -332,12 +331,9 @@ def check_refused_key(primary, standby):
 @case("migrate-from-patroni-5")
 def migrate_from_patroni_5(context):
     """A strict cluster in two sites moves from PyPI's Patroni 5.0 and back, with its logical slot, by the manual."""
-    cache = pathlib.Path(os.environ.get("PGVIGIL_CACHE") or pathlib.Path.home() / ".cache/pgvigil")
-    folder = cache / f"patroni-{NEXT}/patroni"
-    assert folder.is_dir(), 'run "make patroni-next" on the host'
-    cluster, writer, consumer = under_patroni(context, folder)
+    cluster, writer, consumer = under_patroni(context, patroni.latest_package())
     n1, n2 = cluster.nodes
-    assert n1.rest("/patroni")[1]["patroni"]["version"] == NEXT
+    assert n1.rest("/patroni")[1]["patroni"]["version"] == patroni.LATEST
     patch(n1, {"synchronous_mode_strict": True, "synchronous_cross_site": "remote_only"})
     for node in cluster.nodes:
         node.exec("pgvigil-sidecar", "--check-config", CONFIG)

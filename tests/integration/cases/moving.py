@@ -46,7 +46,7 @@ def identifier(node):
 @case("moved-from-patroni", short=True)
 def from_patroni(context):
     """Patroni's cluster, its data directories and its etcd: the same nodes go on under pgvigil, synchronous as before."""
-    theirs = context.cluster = PatroniCluster(context.name, context.lane, IMAGE)
+    theirs = context.cluster = PatroniCluster(context.name, context.lane, IMAGE, latest=False)
     theirs.make()
     theirs.start()
     leader = wait_ready(theirs)
