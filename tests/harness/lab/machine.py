@@ -55,15 +55,17 @@ def base_image() -> str:
     return image
 
 
-def with_package(context: Any, name: str, base: str, script: str) -> str:
-    """An image that has the package's file and in which the script has run."""
+def with_package(context: Any, name: str, base: str, script: str, earlier: pathlib.Path | None = None) -> str:
+    """An image that has the package's file, and `earlier` as earlier.deb, and in which the script has run."""
     packages = list((REPOSITORY / os.environ.get("BUILD", "build")).glob("pgvigil_*.deb"))
     assert len(packages) == 1, f'expected one package, found {packages}; run "make deb"'
     image = f"pgvigil/{name}:{context.name}"
     with tempfile.TemporaryDirectory() as folder:
         shutil.copy(packages[0], f"{folder}/pgvigil.deb")
+        if earlier:
+            shutil.copy(earlier, f"{folder}/earlier.deb")
         pathlib.Path(folder, "Dockerfile").write_text(
-            f"FROM {base}\nCOPY pgvigil.deb /root/\nRUN apt-get -o Acquire::Retries=3 update && {script}\n")
+            f"FROM {base}\nCOPY *.deb /root/\nRUN apt-get -o Acquire::Retries=3 update && {script}\n")
         build(folder, "--force-rm", "-t", image)
     context.more.append(lambda: docker("rmi", "-f", image, check=False))
     return image

@@ -45,6 +45,15 @@ class NoHistory(CommandFailed):
     """The checkout does not contain the release: it is a shallow clone or an exported tree."""
 
 
+def _make(version: Version, source: Path | str, *arguments: str) -> None:
+    # Unoptimized code compiles faster, but a benchmark compares with 0.3.0.
+    flags = ["OPTIMIZE=-O2"] if version == V0_3_0 else ["OPTIMIZE=-O0", "HARDEN=-fPIE"]
+    # A clean environment keeps the calling make's variables out. The low priority protects the time bounds of
+    # cases that run alongside.
+    run("env", "-i", f"PATH={os.environ['PATH']}", "nice", "make", "-C", str(source), f"-j{os.cpu_count() or 1}",
+        "CCACHE=", *flags, *arguments, timeout=1800)
+
+
 def _build(version: Version, folder: Path) -> None:
     try:
         run("git", "-C", str(REPOSITORY), "cat-file", "-e", f"{version.commit}^{{commit}}")
@@ -54,12 +63,7 @@ def _build(version: Version, folder: Path) -> None:
         archive, source = f"{scratch}/source.tar", f"{scratch}/source"
         run("git", "-C", str(REPOSITORY), "archive", "--prefix=source/", "-o", archive, version.commit)
         run("tar", "-xf", archive, "-C", scratch)
-        # Unoptimized code compiles faster, but a benchmark compares with 0.3.0.
-        flags = ["OPTIMIZE=-O2"] if version == V0_3_0 else ["OPTIMIZE=-O0", "HARDEN=-fPIE"]
-        # A clean environment keeps the calling make's variables out. The low priority protects the time bounds of
-        # cases that run alongside.
-        run("env", "-i", f"PATH={os.environ['PATH']}", "nice", "make", "-C", source, f"-j{os.cpu_count() or 1}",
-            "CCACHE=", *flags, "all", timeout=1800)
+        _make(version, source, "all")
         shutil.move(source, folder)
 
 
@@ -72,6 +76,14 @@ def tree(version: Version = V0_1_0) -> Path:
         if not folder.exists():
             _build(version, folder)
     return folder
+
+
+def package(version: Version, folder: Path) -> Path:
+    """Builds the release's Debian package in `folder`, without its PgBouncer."""
+    source, staging = tree(version), folder / "pgvigil"
+    _make(version, source, "install-programs", "PREFIX=/usr", f"DESTDIR={staging}/root")
+    run(str(source / "deploy/debian/build"), str(staging), version.name, timeout=900)
+    return next(folder.glob("pgvigil_*.deb"))
 
 
 def _programs(version: Version, *names: str) -> list[str]:

@@ -1,7 +1,9 @@
 """A cluster installed with the commands of docs/install/machines.md, as its administrator and a stranger see it."""
 import base64
 import json
+import os
 import re
+import signal
 import socket
 import ssl
 from unittest import mock
@@ -9,6 +11,7 @@ from unittest import mock
 import psycopg2
 import yaml
 
+from lab import released
 from lab.cluster import PASSWORDS, Cluster, wait_for
 from lab.docker import CommandFailed, docker, run
 from lab.machine import INSTALL, REPOSITORY, Machine, base_image, with_package
@@ -21,6 +24,7 @@ from . import case
 SSH = ("apt-get install -y --no-install-recommends openssh-server"
        " && mkdir -p /root/.ssh && cd /root/.ssh && ssh-keygen -q -N '' -t ed25519 -f id_ed25519"
        " && cp id_ed25519.pub authorized_keys && echo StrictHostKeyChecking no >config")
+INSTALL_EARLIER = "apt-get install -y --no-install-recommends --allow-downgrades /root/earlier.deb"
 ROW, SETTING = "a-row-that-nobody-may-see", "a-key-in-the-settings"
 METHODS = ("GET", "HEAD", "OPTIONS", "POST", "PUT", "PATCH", "DELETE")
 
@@ -38,8 +42,9 @@ def printed_commands(said):
 class Site:
     """The machines, and a copy of the directory that init wrote."""
 
-    def __init__(self, context, mistakes=False, second_addresses=False):
-        image = with_package(context, "debian-ssh", base_image(), f"{SSH} && {INSTALL}")
+    def __init__(self, context, mistakes=False, second_addresses=False, earlier=None):
+        install = f"{INSTALL_EARLIER} etcd-server && systemctl disable etcd" if earlier else INSTALL
+        image = with_package(context, "debian-ssh", base_image(), f"{SSH} && {install}", earlier)
         cluster = self.cluster = context.cluster = Cluster(context.name, context.lane, image=image)
         cluster.nodes = [Machine(cluster, "n1", 1, False), Machine(cluster, "n2", 2, False),
                          Machine(cluster, "w", 9, True)]
@@ -385,3 +390,71 @@ def machines_replace(context):
     wait_for("the pooler at the new machine",
              lambda: second.rest("/patroni?details=1")[1]["details"].get("poolers"), 30, 0.5)
     assert context.settle() is second
+
+
+def change_packages(site, writer, install):
+    """The steps of docs/upgrading.md. Returns the versions of pgvigil and etcd that then run."""
+    primary, standby = roles(site.cluster)
+    for node in (site.cluster.witness, standby, primary):
+        servers = node.pids(r"^\S*(etcd|pgvigil-sidecar) ")
+        node.shell(install)
+        node.shell(f"pgvigil-sidecar {'--witness' * node.witness} --check-config {node.config_path}")
+        assert node.pids(r"^\S*(etcd|pgvigil-sidecar) ") == servers, "the package has restarted the member"
+        node.shell(f"systemctl restart {node.unit}")
+        wait_for(f"{node} to be ready", lambda n=node: n.shell("curl -sf localhost:8008/readiness && echo ready"), 90, 0.5)
+        wait_for("a synchronous standby", lambda: "Sync Standby" in site.shell("pgvigilctl list"), 90, 0.5)
+        writer.wait_writes()
+    assert site.cluster.wait_leader() is standby
+    statuses = json.loads(site.cluster.etcd("endpoint", "status", "--cluster", "-w", "json"))
+    assert len(statuses) == 3
+    return ({re.findall(r"start: pgvigil-sidecar (\S+)", node.logs())[-1] for node in site.cluster.nodes},
+            {status["Status"]["version"] for status in statuses})
+
+
+def crash_primary(site, writer):
+    primary, standby = roles(site.cluster)
+    os.kill(primary.postmaster(), signal.SIGKILL)
+    assert site.cluster.wait_leader(other_than=primary) is standby
+    writer.wait_writes()
+    site.cluster.wait_sync(standby=primary)
+
+
+@case("machines-upgrade-and-return")
+def machines_upgrade_and_return(context):
+    """A cluster from the last release's package and init follows the changelog's steps under load, and returns."""
+    release = released.V1_2_0
+    site = Site(context, earlier=released.package(release, scratch(context)))
+    cluster, writer = site.cluster, context.load()
+
+    def holds_commits(value):
+        return all(node.sql("select setting from pg_settings where name = 'pgvigil.hold_commits'") == value
+                   for node in cluster.data)
+
+    def etcd_of(program):
+        return {site.shell(f"{program} --version").split()[2]}
+
+    versions, etcd = change_packages(site, writer, INSTALL)
+    assert versions == {site.shell("pgvigil-sidecar --version").split()[-1]} != {release.name}
+    assert etcd == etcd_of("/usr/lib/pgvigil/etcd") != etcd_of("/usr/bin/etcd")
+    assert holds_commits([("on",)])
+    site.ctl("edit-config --force -s failsafe_mode=true")
+    wait_for("the failsafe key", lambda: set(json.loads(cluster.key("failsafe"))) == {"n1", "n2"}, 30, 0.5)
+
+    former = site.shell("cat demo/n2/member/tls.crt")
+    site.shell(printed_commands(site.shell("pgvigilctl init demo --renew")))
+    site.shell(f"openssl x509 -noout -checkend {3000 * 86400} -in demo/n2/member/tls.crt")
+    site.ctl("reload --force")
+    wait_for("the new certificate",
+             lambda: served_certificate(cluster.data[1], 5432) != ssl.PEM_cert_to_DER_cert(former), 30, 0.3)
+    wait_for("a healthy report", lambda: site.ctl("doctor"), 60, 1)
+    crash_primary(site, writer)
+
+    site.ctl("edit-config --force -p pgvigil.hold_commits=off")
+    wait_for("the former behavior", lambda: holds_commits([("off",)]), 30, 0.5)
+
+    site.ctl("edit-config --force -s failsafe_mode=false")
+    assert change_packages(site, writer, INSTALL_EARLIER) == ({release.name}, etcd_of("/usr/bin/etcd"))
+    assert holds_commits([])
+    wait_for("a healthy report", lambda: site.ctl("doctor"), 60, 1)
+    crash_primary(site, writer)
+    context.settle()

@@ -99,6 +99,15 @@ def check_rotation(release, keys):
     wait_for("the new password", rotated, 150, 1)
 
 
+def set_failsafe_mode(release, expected_config, on):
+    output(release, "edit-config", "--force", "-s", f"failsafe_mode={str(on).lower()}")
+    expected_config["failsafe_mode"] = on
+    for pod in ("db-0", "db-1"):
+        wait_for(f"the mode on {pod}",
+                 lambda p=pod: re.search(rf"^patroni_failsafe_mode_enabled\S* {on:d}$", release.rest(p, "/metrics")[1],
+                                         re.MULTILINE), 60, 1)
+
+
 def upgrade_with_features(context, version, roll_back=False):
     rolling = version == released.V1_2_0
     release = context.release
@@ -123,7 +132,10 @@ def upgrade_with_features(context, version, roll_back=False):
         began = context.writer.now()
     wait_for("every pod to be replaced",
              lambda: version.tag not in release.kubectl("get", "pods", "-o", "jsonpath={..spec..image}"), 300, 2)
+    if rolling:
+        set_failsafe_mode(release, before["config"][1], True)
     if roll_back:
+        set_failsafe_mode(release, before["config"][1], False)
         upgraded = release.uids()
         release.helm("rollback", release.name, "--wait", "--timeout=600s", timeout=660)
         wait_rollout(release)
@@ -153,13 +165,13 @@ def upgrade_with_features(context, version, roll_back=False):
 
 @case("upgrade-from-1.2.0", own=True, **VALUES)
 def upgrade_from_1_2_0(context):
-    """helm upgrade --reuse-values under load; every feature keeps its data, and failover and restore work."""
+    """The manual's upgrade under load; every feature keeps its data, and failover and restore work."""
     return upgrade_with_features(context, released.V1_2_0)
 
 
 @case("return-to-1.2.0", own=True, **VALUES)
 def return_to_1_2_0(context):
-    """The same upgrade, followed by helm rollback."""
+    """The same upgrade, followed by the manual's return."""
     return upgrade_with_features(context, released.V1_2_0, roll_back=True)
 
 
@@ -206,7 +218,7 @@ def switchovers(context):
     release.make_namespace()
     install_release(context, released.V1_2_0, DEFAULTS)
     with one_switchover(context, words):
-        upgrade_reusing_values(release)
+        upgrade_reusing_values(release, "--reuse-values")
     with one_switchover(context, words):
         release.helm("rollback", release.name, "--wait", "--timeout=600s", timeout=660)
         wait_rollout(release)

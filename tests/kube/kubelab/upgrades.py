@@ -20,9 +20,9 @@ def version_of(release):
     return release.in_container(f"{release.name}-0", "sidecar", "pgvigil-sidecar", "--version").split()[-1]
 
 
-def upgrade_reusing_values(release):
+def upgrade_reusing_values(release, option="--reset-then-reuse-values"):
     words = [f"--set={part}.image={image}" for part, image in images.own().items()]
-    release.helm("upgrade", release.name, CHART, "--reuse-values", "--wait", "--timeout=600s", *words, timeout=660)
+    release.helm("upgrade", release.name, CHART, option, "--wait", "--timeout=600s", *words, timeout=660)
     wait_rollout(release)
 
 
