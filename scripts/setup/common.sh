@@ -103,6 +103,13 @@ need_go() {
 	fi && find_go
 }
 
+# Installs pip on Debian if it is missing.
+need_pip() {
+	python3 -m pip --version >/dev/null 2>&1 && return
+	[ -n "$(debian_version)" ] && can_be_root || return 1
+	step pip-install "installing pip" as_root "$repo/scripts/setup/apt.sh" python3-pip ca-certificates
+}
+
 # needs_only_debian STAGE: work in this image uses Debian's etcd and Python, so it needs only Docker and starts sooner.
 needs_only_debian() {
 	[ "$1" = demo ] || [ "$1" = check-packages ]

@@ -10,7 +10,7 @@ shift
 folder=${PGVIGIL_CACHE:-$HOME/.cache/pgvigil}/$name
 
 if [ ! -d "$folder" ]; then
-	python3 -m pip --version >/dev/null 2>&1 || fail "installing $name requires pip. Install python3-pip."
+	need_pip || fail "installing $name requires pip. Install python3-pip."
 	mkdir -p "${folder%/*}"
 	exec 9>"$folder.lock"
 	flock 9
