@@ -100,15 +100,29 @@ configs:
         maxconn 200
       resolvers docker
         parse-resolv-conf
-      listen primary
-        bind :5432
+      defaults
         timeout connect 2s
         timeout check 5s
         timeout client 24d
         timeout server 24d
-        option redispatch 1
-        option httpchk GET /primary
-        default-server check port 8008 inter 500ms rise 1 fall 3 on-marked-down shutdown-sessions
+        retries 0
         default-server resolvers docker init-addr none resolve-prefer ipv4 resolve-opts allow-dup-ip
-        server n1 n1:5432
-        server n2 n2:5432
+      # As in deploy/haproxy/haproxy.cfg, only a member that has been silent for 5 s loses its sessions.
+      backend leader
+        option httpchk GET /primary
+        default-server check inter 250ms rise 1 fall 2
+        server n1 n1:8008
+        server n2 n2:8008
+      backend alive
+        timeout connect 100ms
+        default-server check inter 500ms rise 1 fall 10
+        server n1 n1:8008
+        server n2 n2:8008
+      listen primary
+        bind :5432
+        tcp-request connection reject unless { nbsrv(leader) eq 1 }
+        default-server weight 0 on-marked-down shutdown-sessions
+        use-server n1 if { srv_is_up(leader/n1) }
+        use-server n2 if { srv_is_up(leader/n2) }
+        server n1 n1:5432 track alive/n1
+        server n2 n2:5432 track alive/n2

@@ -61,8 +61,22 @@ def check_rows(compose, acknowledged):
     def direct_route_writes():
         with connect(compose, compose.direct_port) as session:
             return session.query("select pg_is_in_recovery()") == [(False,)]
-    # Until three checks have failed, HAProxy alternates between the former primary and the new one.
     wait_for("the direct route", lambda: all(direct_route_writes() for _ in range(4)), 30)
+
+
+def restart_sidecar_under_a_session(compose, primary):
+    def starts():
+        return compose("logs", primary).count("start: pgvigil-sidecar")
+
+    def direct_session():
+        with connect(compose, compose.direct_port) as session:
+            return session.query("select 1")
+    with connect(compose, compose.direct_port) as session:
+        before = starts()
+        compose("exec", primary, "pkill", "-KILL", "-f", "^pgvigil-sidecar")
+        wait_for("a new sidecar", lambda: starts() > before, 30, 0.1)
+        wait_for("the direct route", direct_session, 30)
+        assert session.query("select pg_is_in_recovery()") == [(False,)]
 
 
 def follow_the_manual(context, image):
@@ -78,6 +92,8 @@ def follow_the_manual(context, image):
     assert compose("exec", "witness", "psql", URI, "-Atc", "select 1") == "1\n"
 
     standby = member(compose, "sync_standby")
+    check_rows(compose, acknowledged)
+    restart_sidecar_under_a_session(compose, member(compose, "leader"))
     assert "Leader" in compose("exec", "witness", "pgvigilctl", "list")
     report = compose("exec", "-T", "witness", "pgvigilctl", "drill", "--uri-file", "-", "--switchover", "--force",
                      "--duration", "10", stdin=f"{URI}\n")
