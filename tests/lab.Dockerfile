@@ -6,7 +6,7 @@
 #   dev                     everything that lint and the other tests need
 #   deb                     Debian's packaging tools
 #   node-pgbackrest         node-base with the pgBackRest of the suite in PGBACKREST
-#   node-pg19               node-base with PostgreSQL 19 from Debian's experimental suite, and a pgBackRest that supports it
+#   node-pg19               node-base with PostgreSQL 19 from Debian's experimental suite, its commit library and a newer pgBackRest
 #   registry                the registry into which the release is tested
 
 # The demo's cluster is never upgraded, so it need not wait for etcd to be compiled.
@@ -77,7 +77,7 @@ RUN /tmp/update.sh "$PGBACKREST"
 USER postgres
 
 # SNAPSHOT=1: the mirror has a snapshot of the suites, whose signed indexes have expired.
-FROM node-base AS node-pg19
+FROM node-base AS pg19
 ARG SNAPSHOT=
 USER root
 RUN apt-get update \
@@ -86,6 +86,15 @@ RUN apt-get update \
         >/etc/apt/sources.list.d/next.list \
     && apt-get update --error-on=any \
     && apt-get install -y -o Dpkg::Options::=--force-confold -t experimental postgresql-19 pgbackrest \
+    && cd /tmp && apt-get download postgresql-server-dev-19/experimental && dpkg-deb -x ./*.deb /unpacked && rm ./*.deb \
     && rm -rf /etc/apt/sources.list.d/next.list /var/lib/apt/lists/* /var/cache/apt/*
 ENV PATH=/usr/lib/postgresql/19/bin:$PATH
 USER postgres
+
+FROM check-packages AS commit-pg19
+COPY --from=pg19 /unpacked/usr/include/postgresql/19/server 19
+COPY commit commit
+RUN make -f commit/library.mk BUILD=/tmp STANDARD=-std=gnu23 WERROR=1 FETCHED_HEADERS=19 /tmp/pgvigil_commit-19.so
+
+FROM pg19 AS node-pg19
+COPY --from=commit-pg19 /tmp/pgvigil_commit-19.so /usr/local/lib/pgvigil/

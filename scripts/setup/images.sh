@@ -51,6 +51,7 @@ checksum() {
 	{
 		recipe
 		! recipe | grep -q '^ARG SNAPSHOT' || echo "snapshot=${PGVIGIL_SNAPSHOT:-}"
+		! recipe | grep -q '^COPY commit ' || cat commit/*
 		! has_etcd || cat "deploy/etcd/$etcd"/go.*
 		! recipe | grep -q ' AS pgbackrest$' || cat deploy/pgbackrest/*.sh deploy/pgbackrest/bin/*
 		! has_pgbouncer || cat deploy/pgbouncer/*.sh deploy/pgbouncer/*.patch deploy/pgbouncer/series deploy/pgbouncer/debian/*
