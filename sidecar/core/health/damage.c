@@ -85,7 +85,8 @@ static void raise_stuck_search(struct alarms *alarms, const struct view *view)
     alarm_raise(
         alarms, ALARM_TRANSFER_STALLED,
         "this member keeps its data, because leader %s cannot search for lost files in %s. It keeps "
-        "trying; end any session that blocks it there (docs/runbook.md#transfer-stalled). To replace "
+        "trying; end any session that blocks it there, or turn strict mode off if its commit "
+        "waits (docs/runbook.md#transfer-stalled). To replace "
         "the data without that search, run \"pgvigilctl reinit %s --force\"",
         view->dcs.leader, where[0] != '\0' ? where : "its databases", view->self);
 }

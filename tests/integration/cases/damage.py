@@ -452,7 +452,7 @@ def search_other_encoding(context):
 
 @case("damage-search-behind-commit")
 def search_behind_commit(context):
-    """In strict mode, a commit keeps a catalog locked and waits for the member. The runbook's query ends both waits."""
+    """In strict mode, a commit keeps a catalog locked and waits for the member. The runbook's steps end both waits."""
     old, new = up(context, ttl=5, dcs={"synchronous_mode_strict": True})
     psql(old, "create database app")
     catch_up(old, new)
@@ -476,7 +476,8 @@ def search_behind_commit(context):
     wait_for("the alarm", lambda: '"app"' in old.alarms()[STALLED], 150, 0.5)
     query = re.search(r"^SELECT pid, datname[^;]*", RUNBOOK.read_text(), re.MULTILINE)[0]
     assert wait_for("the blocker", lambda: [row[0] for row in new.sql(query)], 60, 0.3) == [pid]
-    new.sql("select pg_terminate_backend(%s)", pid)
+    assert "turn strict mode off" in old.alarms()[STALLED]
+    new.ctl("edit-config", "--force", "-s", "synchronous_mode_strict=false")
     context.cluster.wait_sync(120, standby=old)
     assert context.settle() is new and evidence.planned(old, "pg_rewind") and not old_directories(old)
     assert psql(old, "select count(*) from waited", "app") == "0"
