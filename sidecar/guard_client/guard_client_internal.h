@@ -67,7 +67,7 @@ void request_run_callback(const struct request *ended);
 void request_complete(struct request *request, enum err_code code, const char *text);
 enum err_code request_err_from_proto(int32_t proto_code);
 /* Sends the watchdog settings. Fails with ERR_SYSTEM if the device does not work, and with
- * ERR_INVALID if the guard is too old. */
+ * ERR_INVALID if the guard rejects them. */
 void request_send_watchdog_settings(struct guard_client *client,
                                     const struct proto_watchdog *settings, guard_done_fn *done,
                                     void *arg);

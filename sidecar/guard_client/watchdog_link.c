@@ -47,12 +47,7 @@ static void on_reply(void *arg, enum err_code code, const struct err *err)
         set_last_error(link, "");
         return;
     }
-    if (code == ERR_INVALID) { /* do not retry until the next connection */
-        set_last_error(link, "the running guard is too old to drive a watchdog, until the whole "
-                             "service or pod is restarted");
-        return;
-    }
-    if (code == ERR_OK || code == ERR_SYSTEM)
+    if (code == ERR_OK || code == ERR_SYSTEM || code == ERR_INVALID)
         set_last_error(link, code == ERR_OK ? "" : err->text);
     source_arm_in(link->timer,
                   guard_client_status(link->client)->watchdog_armed ? ARMED_MS : CHECK_MS);
