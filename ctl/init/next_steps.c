@@ -138,11 +138,11 @@ static void add_preparations(struct text *to, const struct site *site,
     json_object_foreach (successor->lacking, path, key)
         text_addf(&items, "- Provide %s on the machine, for %s.\n", path, json_string_value(key));
     if (has_backups(successor)) {
-        const char *file = json_text_at_path(successor->config, "backup.config_path");
+        const char *folder = json_text_at_path(successor->config, "backup.config_path");
         text_addf(&items,
-                  "- Install pgBackRest on the machine, and copy %s from %s, readable only by "
-                  "postgres. If the repository is a directory, mount it.\n",
-                  file[0] != '\0' ? file : "/etc/pgbackrest/pgbackrest.conf", model);
+                  "- Install pgBackRest on the machine, and copy %s/pgbackrest.conf from %s, "
+                  "readable only by postgres. If the repository is a directory, mount it.\n",
+                  folder[0] != '\0' ? folder : "/etc/pgbackrest", model);
     }
     add_list(to, "First:", &items);
 }

@@ -491,7 +491,7 @@ static const struct option rows[] = {
                     "require it; true in a cluster that the chart began with initdb"),
     DCS_ROW("require_https", OPTION_BOOL, require_https, .fallback = "false",
             .help = "a REST API that uses pgvigil.tls refuses plain HTTP on protected routes, "
-                    "except from loopback; true in a new cluster"),
+                    "except from loopback; true in a new cluster whose REST API uses it"),
     DCS_ROW("member_slots_ttl", OPTION_DURATION, member_slots_ttl_s, .fallback = "30min",
             .help = "how long the slot of an absent member is kept"),
     DCS_ROW("slots", OPTION_TREE, slots,
