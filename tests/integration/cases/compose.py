@@ -73,7 +73,7 @@ def restart_sidecar_under_a_session(compose, primary):
             return session.query("select 1")
     with connect(compose, compose.direct_port) as session:
         before = starts()
-        compose("exec", primary, "pkill", "-KILL", "-f", "^pgvigil-sidecar")
+        compose("exec", primary, "pkill", "-KILL", "-f", r"^\S*pgvigil-sidecar ")
         wait_for("a new sidecar", lambda: starts() > before, 30, 0.1)
         wait_for("the direct route", direct_session, 30)
         assert session.query("select pg_is_in_recovery()") == [(False,)]
