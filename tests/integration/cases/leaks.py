@@ -1,4 +1,5 @@
 """What must not grow, however often the primary moves: memory, open files, slots, WAL."""
+import contextlib
 import os
 
 from lab.cluster import wait_for
@@ -13,6 +14,7 @@ WARM = 20
 TURNS = WARM + 20
 MEMORY_MORE_KB = 512   # what pages that are touched late may add
 FILES_MORE = 2         # a connection that is open right now
+HTTP_KEPT = 16         # the limit of the client's cache, which fills as requests happen to overlap
 WAL_KEPT = 10          # segments: wal_keep_size, and two
 
 
@@ -21,13 +23,24 @@ def private_kb(pid):
         return sum(int(line.split()[1]) for line in f if line.startswith("Private_Dirty"))
 
 
+def open_files(pid):
+    """Their number, without the connections in the HTTP client's cache."""
+    with open(f"/proc/{pid}/net/tcp") as f:
+        http = {f"socket:[{row[9]}]" for row in map(str.split, f) if row[2].endswith((f":{2379:04X}", f":{8008:04X}"))}
+    files = []
+    for number in os.listdir(f"/proc/{pid}/fd"):
+        with contextlib.suppress(FileNotFoundError):
+            files.append(os.readlink(f"/proc/{pid}/fd/{number}"))
+    return len(files) - min(HTTP_KEPT, len(http.intersection(files)))
+
+
 def footprint(cluster):
     """{(node, program): (private dirty kB, open files)}"""
     found = {}
     for node in cluster.nodes:
         for program, pattern in (("sidecar", SIDECAR), ("guard", GUARD)):
             for pid in node.pids(pattern):
-                found[node.name, f"{program} {pid}"] = (private_kb(pid), len(os.listdir(f"/proc/{pid}/fd")))
+                found[node.name, f"{program} {pid}"] = (private_kb(pid), open_files(pid))
     return found
 
 
