@@ -88,7 +88,11 @@ static void warn_of_lost_settings(const struct recovery *recovery, struct text *
     const char *data = recovery->options->old_data;
     if (!restores_predecessor(recovery) || recovery->options->compare_settings == NULL)
         return;
-    auto_json json_t *present = source_settings_read(data, DATADIR_DYNAMIC);
+    char beside[LIMIT_PATH];
+    auto_json json_t *present =
+        source_settings_read(beside_datadir(recovery->options, ".", beside), RESTORE_SETTINGS_FILE);
+    if (present == NULL)
+        present = source_settings_read(data, DATADIR_DYNAMIC);
     source_settings_warn(recovery->settings, present, data, warnings);
 }
 

@@ -12,6 +12,8 @@
  * directory is complete and durable. */
 #define RESTORE_SQL_FILE "roles.sql"
 #define RESTORE_RESULT_FILE "timelines"
+/* Beside those: the dynamic settings with which a cluster that has no /config yet will begin. */
+#define RESTORE_SETTINGS_FILE "settings.json"
 
 /* <data_dir>.abandoned/<ID> is the data directory that the restore with this ID has replaced. */
 #define ABANDONED_SUFFIX ".abandoned"

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "cluster/restored.h"
 #include "postgres/warnings.h"
+#include "settings/settings.h"
 #include "sidecar/postgres/steps/options.h"
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/steps/step_program.h"
@@ -14,6 +15,7 @@
 #include "sidecar/postgres/storage/spool.h"
 #include "sidecar/postgres/upgrade/files.h"
 #include "sidecar/postgres/upgrade/survey.h"
+#include "json/json.h"
 
 enum { POLL_MS = 5, RESTART_MS = 3000 /* of the pause, kept for the start of either version */ };
 
@@ -150,6 +152,7 @@ struct restore_job {
     char *waldir;
     struct text sql;
     int64_t source;
+    struct text settings; /* for RESTORE_SETTINGS_FILE; empty: the cluster has /config */
 };
 
 static void free_restore_job(void *arg)
@@ -157,6 +160,7 @@ static void free_restore_job(void *arg)
     struct restore_job *job = arg;
     free(job->waldir);
     text_done(&job->sql);
+    text_done(&job->settings);
     free(job);
 }
 
@@ -167,6 +171,9 @@ static enum err_code prepare_restore_files(const struct pg_paths *paths, void *a
     enum err_code code = upgrade_files_prepare_restore(paths, job->id, job->waldir, err);
     if (code == ERR_OK && job->source != 0)
         code = upgrade_files_prepare_undo(paths, job->source, err);
+    if (code == ERR_OK && job->settings.len > 0)
+        code = file_replace(upgrade_path(path, paths->data, RESTORE_SETTINGS_FILE),
+                            text_str(&job->settings), job->settings.len, 0600, err);
     return code == ERR_OK ? file_replace(upgrade_path(path, paths->data, RESTORE_SQL_FILE),
                                          text_str(&job->sql), job->sql.len, 0600, err)
                           : code;
@@ -177,7 +184,13 @@ static void prepare_restore(struct pg_op *op)
     const struct upgrading *state = op_state(op, struct upgrading);
     struct restore_job *job = mem_struct(struct restore_job);
     *job = (struct restore_job){ state->record.requested_ms, pg_configured_waldir(op),
-                                 text_new(LIMIT_FILE), state->record.restore.source };
+                                 text_new(LIMIT_FILE), state->record.restore.source,
+                                 text_new(LIMIT_FILE) };
+    if (!state->survey->restore.has_config) {
+        auto_json json_t *first = settings_default_config(op->server->config);
+        settings_add_https_default(first, op->server->config);
+        json_write(&job->settings, first);
+    }
     restore_in_place_add_roles(&op->server->config->postgresql, &job->sql);
     if (state->logical_slots || state->own_slots || state->standby_slots)
         warnings_add_sql(

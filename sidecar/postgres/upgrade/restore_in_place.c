@@ -24,6 +24,7 @@ struct restore_in_place restore_in_place_from_view(const struct view *view,
         .used_timeline = restore_used_timeline(view),
         .first_timeline = restore_first_timeline(&view->dcs.upgrade, view->dcs.initialize),
         .has_data = !request->leaderless || view->pg.dir == DATA_DIR_VALID,
+        .has_config = dcs_has_config(&view->dcs),
         .kept = view->dcs.upgrade.restored.kept,
         .original = restore_original_timeline(view, 0),
     };

@@ -255,6 +255,7 @@ def total_loss(context):
     cluster = make(context, upgrade.with_wal_directory)
     primary = start(context)
     identifier, command = cluster.key("initialize"), "restore --latest --accept predecessor"
+    settings = json.loads(cluster.key("config"))
     for names, alarm in (("a", "backup-failing"), ("ab", "operation-failed")):
         step(context, names[-1])
         lost = context.writer.stop()
@@ -278,6 +279,7 @@ def total_loss(context):
         report = backup.wait_backups(primary, ["full"] * (len(names) + 1))
         assert report["recoverable_from"] == report["backups"][0]["stop"] + 1, report
         wait_quiet(*cluster.data)
+        assert json.loads(cluster.key("config")) == settings, "no alarm names the settings that were lost"
     forgotten = record(cluster)
     forgotten["restored"]["id"] -= 2 * 86400 * 1000
     cluster.etcd("put", "/service/demo/pgvigil/upgrade", json.dumps(forgotten))
