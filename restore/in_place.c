@@ -85,15 +85,11 @@ static bool restores_predecessor(const struct recovery *recovery)
 
 static void warn_of_lost_settings(const struct recovery *recovery, struct text *warnings)
 {
-    const char *data = recovery->options->old_data;
-    if (!restores_predecessor(recovery) || recovery->options->compare_settings == NULL)
-        return;
     char beside[LIMIT_PATH];
     auto_json json_t *present =
         source_settings_read(beside_datadir(recovery->options, ".", beside), RESTORE_SETTINGS_FILE);
-    if (present == NULL)
-        present = source_settings_read(data, DATADIR_DYNAMIC);
-    source_settings_warn(recovery->settings, present, data, warnings);
+    if (restores_predecessor(recovery) && present != NULL)
+        source_settings_warn(recovery->settings, present, recovery->options->old_data, warnings);
 }
 
 enum err_code in_place_adapt_catalogs(const struct server *server, struct err *err)

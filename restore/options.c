@@ -96,7 +96,6 @@ static const struct row {
     { "origins", AT(options.origins), IN_PLACE },
     { "slots", AT(options.slots), IN_PLACE },
     { "accept-growth", AT(options.accept_growth), IN_PLACE },
-    { "compare-settings", AT(options.compare_settings), IN_PLACE },
     { "kept", AT(options.kept), IN_PLACE },
     { "original-timeline", AT(options.original_timeline), IN_PLACE },
     { "undo", AT(options.undo), IN_PLACE },

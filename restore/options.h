@@ -29,8 +29,7 @@ struct options {
     const char *kept, *original_timeline; /* as in struct last_restore */
     const char *undo, *new_timeline;
     const char *system_id, *own_timeline, *used_timeline, *first_timeline; /* the cluster's */
-    const char *compare_settings; /* warn of a predecessor's dynamic settings that differ */
-    const char *repository_id;    /* the system identifier that the check has found */
+    const char *repository_id; /* the system identifier that the check has found */
 };
 
 extern const char options_usage[];

@@ -12,7 +12,7 @@
  * directory is complete and durable. */
 #define RESTORE_SQL_FILE "roles.sql"
 #define RESTORE_RESULT_FILE "timelines"
-/* Beside those: the dynamic settings with which a cluster that has no /config yet will begin. */
+/* Beside those: the cluster's dynamic settings, if a predecessor's are to be compared with them. */
 #define RESTORE_SETTINGS_FILE "settings.json"
 
 /* <data_dir>.abandoned/<ID> is the data directory that the restore with this ID has replaced. */

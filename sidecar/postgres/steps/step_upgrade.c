@@ -5,6 +5,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/platform.h"
 #include "cluster/restored.h"
 #include "postgres/warnings.h"
 #include "settings/settings.h"
@@ -152,7 +153,7 @@ struct restore_job {
     char *waldir;
     struct text sql;
     int64_t source;
-    struct text settings; /* for RESTORE_SETTINGS_FILE; empty: the cluster has /config */
+    struct text settings; /* for RESTORE_SETTINGS_FILE; empty: that file is not written */
 };
 
 static void free_restore_job(void *arg)
@@ -186,10 +187,11 @@ static void prepare_restore(struct pg_op *op)
     *job = (struct restore_job){ state->record.requested_ms, pg_configured_waldir(op),
                                  text_new(LIMIT_FILE), state->record.restore.source,
                                  text_new(LIMIT_FILE) };
-    if (!state->survey->restore.has_config) {
-        auto_json json_t *first = settings_default_config(op->server->config);
-        settings_add_https_default(first, op->server->config);
-        json_write(&job->settings, first);
+    if (!platform_is_kubernetes()) { /* where the settings come from the Helm values */
+        json_t *present = op->server->settings->config;
+        auto_json json_t *settings =
+            present != NULL ? json_incref(present) : settings_default_config(op->server->config);
+        json_write(&job->settings, settings);
     }
     restore_in_place_add_roles(&op->server->config->postgresql, &job->sql);
     if (state->logical_slots || state->own_slots || state->standby_slots)

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/clean.h"
-#include "base/platform.h"
 #include "settings/backup.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/upgrade/obstacles.h"
@@ -24,7 +23,6 @@ struct restore_in_place restore_in_place_from_view(const struct view *view,
         .used_timeline = restore_used_timeline(view),
         .first_timeline = restore_first_timeline(&view->dcs.upgrade, view->dcs.initialize),
         .has_data = !request->leaderless || view->pg.dir == DATA_DIR_VALID,
-        .has_config = dcs_has_config(&view->dcs),
         .kept = view->dcs.upgrade.restored.kept,
         .original = restore_original_timeline(view, 0),
     };
@@ -69,8 +67,6 @@ void restore_in_place_build(const struct restore_in_place *command, const struct
     arguments_add(arguments, "--own-timeline=%u", command->timeline);
     arguments_add(arguments, "--used-timeline=%u", command->used_timeline);
     arguments_add(arguments, "--first-timeline=%u", command->first_timeline);
-    if (!platform_is_kubernetes()) /* where the settings come from the Helm values */
-        arguments_add(arguments, "--compare-settings=true");
     if (command->original == 0)
         return;
     arguments_add(arguments, "--original-timeline=%u", command->original);

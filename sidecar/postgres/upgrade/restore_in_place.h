@@ -10,7 +10,7 @@ struct restore_in_place {
     uint64_t system_id; /* the cluster's; 0: none */
     uint32_t timeline;  /* the primary's; 0: there is none */
     uint32_t used_timeline, first_timeline;
-    bool has_data, has_config;
+    bool has_data;
     int64_t kept; /* with `original`, as in struct last_restore */
     uint32_t original;
 };
