@@ -67,7 +67,7 @@ long=(
 # Never on a cluster that happens to be in KUBECONFIG.
 kubernetes="tests/kube/build && $build images && env -u KUBECONFIG tests/kube/run"
 package="package|engine|$deb && tests/integration/run --record debian-package machines-closed machines-add-and-renew machines-replace"
-package_all="$package package-etcd machines-restore"
+package_all="$package package-etcd machines-restore machines-upgrade-and-return"
 soak="soak|engine|$nodes && tests/soak/run --short"
 # These mostly wait for real servers.
 unit_slow="unit-slow|background|LANES=4 make $jobs unit SLOW=1"

@@ -59,7 +59,7 @@ TIMED_ONLY = tuple(name for name in CASES if name.endswith(("-ttl10", "-60s")) a
 TIMED = tuple(dict.fromkeys(TIMED + TIMED_ONLY))
 # These have a stage of "make check-all" to themselves, and otherwise run only by name.
 OWN_STAGE = ("debian-package", "machines-closed", "machines-add-and-renew", "machines-replace",
-             "package-etcd", "machines-restore")
+             "package-etcd", "machines-restore", "machines-upgrade-and-return")
 # These files use drivers that refuse fewer than 4096 iterations of SCRAM.
 STRICT_DRIVERS = {"commit_drivers", "pooler_advisories", "pooler_drivers", "pooler_logins", "pooler_parameters"}
 # The files about fencing and durability. Their cases write and poll at the full rate (lab/pace.py).

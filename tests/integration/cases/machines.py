@@ -401,7 +401,7 @@ def change_packages(site, writer, install):
         node.shell(f"pgvigil-sidecar {'--witness' * node.witness} --check-config {node.config_path}")
         assert node.pids(r"^\S*(etcd|pgvigil-sidecar) ") == servers, "the package has restarted the member"
         node.shell(f"systemctl restart {node.unit}")
-        wait_for(f"{node} to be ready", lambda n=node: n.shell("curl -sf localhost:8008/readiness && echo ready"), 90, 0.5)
+        wait_for(f"{node} to be ready", lambda n=node: n.rest("/readiness")[0] == 200, 90, 0.5)
         wait_for("a synchronous standby", lambda: "Sync Standby" in site.shell("pgvigilctl list"), 90, 0.5)
         writer.wait_writes()
     assert site.cluster.wait_leader() is standby
@@ -440,12 +440,11 @@ def machines_upgrade_and_return(context):
     site.ctl("edit-config --force -s failsafe_mode=true")
     wait_for("the failsafe key", lambda: set(json.loads(cluster.key("failsafe"))) == {"n1", "n2"}, 30, 0.5)
 
-    former = site.shell("cat demo/n2/member/tls.crt")
     site.shell(printed_commands(site.shell("pgvigilctl init demo --renew")))
     site.shell(f"openssl x509 -noout -checkend {3000 * 86400} -in demo/n2/member/tls.crt")
     site.ctl("reload --force")
-    wait_for("the new certificate",
-             lambda: served_certificate(cluster.data[1], 5432) != ssl.PEM_cert_to_DER_cert(former), 30, 0.3)
+    renewed = ssl.PEM_cert_to_DER_cert(site.shell("cat demo/n2/member/tls.crt"))
+    wait_for("the new certificate", lambda: served_certificate(cluster.data[1], 5432) == renewed, 30, 0.3)
     wait_for("a healthy report", lambda: site.ctl("doctor"), 60, 1)
     crash_primary(site, writer)
 
