@@ -30,7 +30,7 @@ static lsn_t later(lsn_t a, lsn_t b)
 static lsn_t lasting_stall(const struct dcs_memory *known, const struct view *view)
 {
     const struct replay_memory *replay = &view->memory.replay;
-    if (replay->stall == REPLAY_STALL_DIVERGED)
+    if (replay->stall == REPLAY_STALL_DIVERGED && !replay->disputed)
         return later(known->stalled_at, later(view->pg.position, replay->stalled_at));
     return replay->left_behind ? replay->stalled_at : LSN_NONE;
 }

@@ -122,6 +122,15 @@ static bool replay_has_resumed(const struct replay_memory *memory, const struct 
            (standby_streams_steadily(view) && !memory->has_record);
 }
 
+/* A standby leader may be the one that has diverged (I2). An earlier proof stands. */
+static bool divergence_is_disputed(const struct replay_memory *memory, const struct view *view)
+{
+    bool proven =
+        memory->left_behind || (memory->stall == REPLAY_STALL_DIVERGED && !memory->disputed);
+    return !proven && !history_of_leader_is_confirmed(view) &&
+           view_peer(view, view->dcs.leader)->member.role == MEMBER_ROLE_STANDBY_LEADER;
+}
+
 static void update_stall_of_running_standby(struct replay_memory *memory, const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
@@ -129,6 +138,7 @@ static void update_stall_of_running_standby(struct replay_memory *memory, const 
     if (trusts_leader && history_has_diverged(view, HISTORY_OF_LEADER)) {
         if (memory->stall != REPLAY_STALL_DIVERGED)
             restart_stall_timer(memory, view);
+        memory->disputed = divergence_is_disputed(memory, view);
         memory->stall = REPLAY_STALL_DIVERGED;
         memory->stalled_at = pg->standby.replayed;
         return;

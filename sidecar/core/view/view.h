@@ -204,6 +204,7 @@ enum replay_stall {
     FIELD(enum replay_stall, stall)                                                                \
     FIELD(lsn_t, stalled_at)                                                                       \
     FIELD(bool, left_behind) /* REPLAY_STALL_NO_WAL, although WAL is available to replay */        \
+    FIELD(bool, disputed)    /* REPLAY_STALL_DIVERGED from an unconfirmed standby leader */        \
     FIELD(lsn_t, seen)       /* the last observed replay position */                               \
     FIELD(struct mono, since)                                                                      \
     FIELD(bool, has_record) /* a complete record follows the replay position */                    \

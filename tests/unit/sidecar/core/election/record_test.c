@@ -72,6 +72,15 @@ START_TEST(a_new_sidecar_knows_a_stall_that_only_a_leader_shows)
 }
 END_TEST
 
+START_TEST(a_disputed_divergence_is_not_stored)
+{
+    view.memory.replay = (struct replay_memory){ .stall = REPLAY_STALL_DIVERGED,
+                                                 .stalled_at = VIEW_LSN,
+                                                 .disputed = true };
+    ck_assert(!judge(CLUSTER, REVISION));
+}
+END_TEST
+
 START_TEST(a_new_sidecar_knows_that_nobody_has_led_since_a_pause)
 {
     view.memory.pause.leaderless = true;
@@ -208,6 +217,7 @@ int main(void)
     TCase *tests = tcase_create("record");
     tcase_add_checked_fixture(tests, set_up, NULL);
     tcase_add_test(tests, the_same_etcd_needs_no_write);
+    tcase_add_test(tests, a_disputed_divergence_is_not_stored);
     tcase_add_test(tests, a_new_sidecar_knows_that_nobody_has_led_since_a_pause);
     tcase_add_loop_test(tests, a_new_sidecar_knows_a_stall_that_only_a_leader_shows, 0, 2);
     tcase_add_test(tests, a_newer_sync_counts_once_it_is_written);

@@ -233,6 +233,25 @@ START_TEST(divergence_is_remembered_without_a_leader)
 }
 END_TEST
 
+START_TEST(only_the_remote_proves_a_divergence_from_a_standby_leader)
+{
+    struct peer *leader = view_edit_peer(&view, "b");
+    view.policy.standby_cluster = view.policy.remote_streams = true;
+    leader->member.role = MEMBER_ROLE_STANDBY_LEADER;
+    leader->member.timeline = 2;
+    leader->timeline = (struct timeline){ .tli = 2, .n = 1, .entries = { { 1, VIEW_LSN - 8 } } };
+    pass(2, true);
+    ck_assert(view.memory.replay.disputed && replay_blocks_promotion(&view));
+    view.remote.system_id = view.pg.system_id;
+    view.remote.timeline = leader->timeline;
+    pass(1, true);
+    ck_assert(!view.memory.replay.disputed);
+    view.remote.timeline.tli = 0; /* the remote is lost */
+    pass(1, true);
+    ck_assert(!view.memory.replay.disputed && replay_blocks_promotion(&view));
+}
+END_TEST
+
 START_TEST(divergence_ends_for_a_standby_leader_that_streams)
 {
     view_of_leader(&view);
@@ -638,6 +657,7 @@ int main(void)
     tcase_add_test(tests, wal_that_a_standby_has_sent_is_fetched_again_first);
     tcase_add_test(tests, a_held_standby_in_a_pause_is_advised_no_clone);
     tcase_add_test(tests, a_diverged_delayed_standby_is_reported);
+    tcase_add_test(tests, only_the_remote_proves_a_divergence_from_a_standby_leader);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
