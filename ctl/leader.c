@@ -27,11 +27,13 @@ struct ctl_answer ctl_leader_request(struct ctl *ctl, const char *method, const 
     while (is_worth_repeating(&answer) && mono_before(clock_mono(), until)) {
         loop_run_for(ctl->loop, RESEND_MS);
         auto_cluster struct ctl_cluster now = { 0 };
-        bool known = ctl_cluster_load(ctl, &now, NULL) == ERR_OK;
-        still_leads = known && text_equal(now.leader, name);
-        if (known && !still_leads)
+        still_leads = false;
+        if (ctl_cluster_load(ctl, &now, NULL) != ERR_OK)
+            continue;
+        still_leads = text_equal(now.leader, name);
+        if (!still_leads)
             break;
-        if (!still_leads || ctl_cluster_leader(&now) == NULL)
+        if (ctl_cluster_leader(&now) == NULL)
             continue;
         ctl_answer_done(&answer);
         answer = ctl_member_request(ctl, method, ctl_cluster_leader(&now), path, body, timeout_ms);
