@@ -1,57 +1,14 @@
 /* The chart's settings change again before etcd's watch has delivered the controller's last write. */
 #include <check.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/text.h"
-#include "tests/unit/support/controller_world.h"
-#include "tests/unit/support/lossy_proxy.h"
 #include "tests/unit/support/rest_client.h"
+#include "tests/unit/support/settings_world.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/until.h"
 #include "json/json.h"
-
-/* Time for the controller to receive a reply, but not to notice that its watch is behind. */
-enum { REPLY_MS = 100 };
-enum { PATCH_TIMEOUT_MS = 10000 };
-
-static struct controller_world world;
-static struct lossy_proxy proxy;
-static int patch_fd;
-static bool patch_arrived;
-static int64_t patch_values_revision, patch_config_revision;
-
-static void setup(void)
-{
-    patch_arrived = false;
-    world_setup(&world);
-    lossy_proxy_start(&proxy, world.loop, world.dcs.servers[0].client_port);
-    proxy.drops_watch_events = true;
-    setenv("PGVIGIL_ETCD3_HOSTS", proxy.url, 1);
-    setenv("PGVIGIL_MANAGE", "settings", 1);
-    kube_api_put(world.api, "/config", json_pack("{s:i}", "ttl", 5));
-}
-
-static void teardown(void)
-{
-    lossy_proxy_stop(&proxy);
-    world_teardown(&world);
-}
-
-static void put_settings(const char *yaml)
-{
-    kube_api_put(world.api, "/api/v1/namespaces/x/configmaps/db-settings",
-                 json_pack("{s:{s:s}}", "data", "config.yml", yaml));
-}
-
-/* As the chart renders standbyCluster.enabled=false. */
-static void put_promoted_settings(const char *yaml)
-{
-    kube_api_put(world.api, "/api/v1/namespaces/x/configmaps/db-settings",
-                 json_pack("{s:{s:{s:s}},s:{s:s}}", "metadata", "annotations", "pgvigil/promote",
-                           "true", "data", "config.yml", yaml));
-}
 
 static bool config_has(void *key)
 {
@@ -77,31 +34,13 @@ START_TEST(a_true_after_an_omission_demotes)
 }
 END_TEST
 
-static int64_t argument(const char *head, const char *name)
-{
-    const char *at = strstr(head, name);
-    ck_assert_ptr_nonnull(at);
-    return strtoll(at + strlen(name), NULL, 10);
-}
-
-static bool hold_first_patch(const char *head, int fd)
-{
-    if (patch_arrived || !text_starts_with(head, "PATCH /config"))
-        return false;
-    patch_fd = fd;
-    patch_values_revision = argument(head, "values_revision=");
-    patch_config_revision = argument(head, "config_revision=");
-    patch_arrived = true;
-    return true;
-}
-
 /* Like a member, writes to etcd before the reply. */
 static void answer_first_patch(const char *config)
 {
-    run_until(world.loop, &patch_arrived, 20000);
+    run_until(world.loop, &held_patch.arrived, 20000);
     world_key(&world, "config", config);
     kube_api_put(world.api, "/config", json_loads(config, 0, NULL));
-    ck_assert_int_gt(dprintf(patch_fd, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}"), 0);
+    ck_assert_int_gt(dprintf(held_patch.fd, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}"), 0);
     run_for(world.loop, REPLY_MS);
 }
 
@@ -193,53 +132,12 @@ START_TEST(the_mark_of_a_promotion_is_removed)
 }
 END_TEST
 
-/* Nothing is sent after the first patch, so that only a revocation can stop that one. */
-static bool hold_all_patches(const char *head, int fd)
-{
-    return hold_first_patch(head, fd) || text_starts_with(head, "PATCH /config");
-}
-
-enum giving_up { ROLLBACK, OMISSION, UNINSTALL, RESTART, TIMEOUT, UNKNOWN_OUTCOME, GIVING_UPS };
-
-/* The member has accepted the promotion and hangs. control_dcs_test has its side. */
-START_TEST(a_patch_that_is_given_up_is_revoked)
-{
-    static const char standby[] = "{\"ttl\":30,\"standby_cluster\":{\"host\":\"a\"}}";
-    world_key(&world, "pgvigil/values", standby);
-    world_key(&world, "config", standby);
-    kube_api_intercept(world.api, hold_all_patches);
-    put_promoted_settings("ttl: 30\n");
-    (void)world_begin(&world, 0, "c-0");
-    run_until(world.loop, &patch_arrived, 20000);
-    run_for(world.loop, REPLY_MS);
-    ck_assert_int_eq(world_revision(&world, "pgvigil/values"), patch_values_revision);
-    ck_assert_int_eq(world_revision(&world, "config"), patch_config_revision);
-    if (_i == ROLLBACK)
-        put_settings("ttl: 30\nstandby_cluster: {host: a}\n");
-    if (_i == OMISSION)
-        put_settings("ttl: 30\n");
-    if (_i == UNINSTALL)
-        kube_api_delete(world.api, "/api/v1/namespaces/x/configmaps/db-settings");
-    if (_i == UNKNOWN_OUTCOME)
-        ck_assert_int_gt(dprintf(patch_fd, "HTTP/1.1 503 No\r\nContent-Length: 2\r\n\r\nno"), 0);
-    if (_i == RESTART) {
-        world_end(&world, 0);
-        (void)world_begin(&world, 0, "c-0");
-    }
-    struct mono given_up = clock_mono();
-    WAIT_UNTIL(world.loop, world_revision(&world, "pgvigil/values") > patch_values_revision);
-    if (_i != TIMEOUT && _i != RESTART)
-        ck_assert_msg(mono_diff(clock_mono(), given_up) < PATCH_TIMEOUT_MS - 1000,
-                      "only the timeout revoked it");
-}
-END_TEST
-
 static bool refuse_patches(const char *head, int fd)
 {
     if (!text_starts_with(head, "PATCH /config"))
         return false;
     ck_assert_int_gt(dprintf(fd, "HTTP/1.1 400 Bad Request\r\nContent-Length: 2\r\n\r\nno"), 0);
-    patch_arrived = true;
+    held_patch.arrived = true;
     return true;
 }
 
@@ -250,7 +148,7 @@ static void ask_in_vain_for_a_promotion(const char *config)
     kube_api_intercept(world.api, refuse_patches);
     put_settings("ttl: 1\nstandby_cluster: null\n");
     (void)world_begin(&world, 0, "c-0");
-    run_until(world.loop, &patch_arrived, 20000);
+    run_until(world.loop, &held_patch.arrived, 20000);
     run_for(world.loop, REPLY_MS);
     world_expect_key(&world, "pgvigil/values", "pgvigil_promoting");
 }
@@ -278,7 +176,7 @@ int main(void)
 {
     Suite *suite = suite_create("controller_stale_settings");
     TCase *tcase = tcase_create("controller_stale_settings");
-    tcase_add_checked_fixture(tcase, setup, teardown);
+    tcase_add_checked_fixture(tcase, settings_world_setup, settings_world_teardown);
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, a_true_after_an_omission_demotes);
     tcase_add_test(tcase, a_rollback_removes_the_new_setting);
@@ -286,7 +184,6 @@ int main(void)
     tcase_add_test(tcase, a_rollback_of_a_promotion_demotes_after_a_restart);
     tcase_add_test(tcase, a_former_holder_of_the_lease_does_not_promote_again);
     tcase_add_test(tcase, the_mark_of_a_promotion_is_removed);
-    tcase_add_loop_test(tcase, a_patch_that_is_given_up_is_revoked, 0, GIVING_UPS);
     tcase_add_test(tcase, the_mark_ends_with_a_refused_request);
     tcase_add_test(tcase, a_true_after_a_refused_false_demotes);
     suite_add_tcase(suite, tcase);
