@@ -123,8 +123,9 @@ static bool format_config_key(void *arg, struct text *to)
 {
     const struct sidecar *sidecar = arg;
     bool new_cluster = run_current_action(&sidecar->machine.run) == ACT_BOOTSTRAP;
-    live_settings_format_config_key(sidecar->settings, sidecar->config, new_cluster,
-                                    postgres_created_data(sidecar->postgres), to);
+    bool new_data =
+        postgres_created_data(sidecar->postgres) || sidecar->view.dcs.upgrade.restored.id != 0;
+    live_settings_format_config_key(sidecar->settings, sidecar->config, new_cluster, new_data, to);
     return true;
 }
 

@@ -331,16 +331,13 @@ struct policy live_settings_policy(const struct live_settings *live, const struc
 }
 
 void live_settings_format_config_key(const struct live_settings *live, const struct config *local,
-                                     bool new_cluster, bool created, struct text *to)
+                                     bool new_cluster, bool new_data, struct text *to)
 {
     auto_json json_t *config = new_cluster ? NULL : json_incref(live->settings->config);
-    if (config == NULL) {
-        config = settings_default_config(local);
-        if (created && json_object_get(config, CLIENT_TLS_SETTING) == NULL &&
-            client_tls_suits_new_cluster(local, live->settings))
-            json_object_set_new(config, CLIENT_TLS_SETTING, json_true());
-        if (new_cluster || created)
-            settings_add_https_default(config, local);
-    }
+    if (config == NULL)
+        config = new_data ? client_tls_first_config(local, live->settings)
+                          : settings_default_config(local);
+    if (new_cluster)
+        settings_add_https_default(config, local);
     json_write(to, config);
 }

@@ -52,6 +52,7 @@ void live_settings_invalidate(struct live_settings *live);
 
 struct policy live_settings_policy(const struct live_settings *live, const struct config *local);
 /* Writes the value for a missing /config. As in Patroni, a leader writes its cached copy back. A
- * new cluster gets the defaults, and require_client_tls if this member has `created` its data. */
+ * new cluster gets the defaults, and require_client_tls with `new_data`: this member has created
+ * it, or it was restored in place after the loss of every copy of the settings. */
 void live_settings_format_config_key(const struct live_settings *live, const struct config *local,
-                                     bool new_cluster, bool created, struct text *to);
+                                     bool new_cluster, bool new_data, struct text *to);

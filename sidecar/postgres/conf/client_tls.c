@@ -52,3 +52,13 @@ bool client_tls_suits_new_cluster(const struct config *config, const struct sett
            config->tls.use.report.stage == TLS_STAGE_ON && server_offers_tls(config, settings) &&
            has_marked_line(settings, "");
 }
+
+json_t *client_tls_first_config(const struct config *config, const struct settings *settings)
+{
+    json_t *first = settings_default_config(config);
+    if (json_object_get(first, CLIENT_TLS_SETTING) == NULL &&
+        client_tls_suits_new_cluster(config, settings))
+        json_object_set_new(first, CLIENT_TLS_SETTING, json_true());
+    settings_add_https_default(first, config);
+    return first;
+}

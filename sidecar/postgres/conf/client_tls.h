@@ -20,3 +20,6 @@ bool client_tls_is_required(const struct config *config, const struct settings *
 /* True if a cluster that this member has just created has no earlier clients to lock out, and so
  * begins with the setting. */
 bool client_tls_suits_new_cluster(const struct config *config, const struct settings *settings);
+/* Returns a new /config for data that has none: the defaults, with this setting and require_https
+ * where they suit. */
+json_t *client_tls_first_config(const struct config *config, const struct settings *settings);

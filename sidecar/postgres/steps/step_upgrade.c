@@ -9,6 +9,7 @@
 #include "cluster/restored.h"
 #include "postgres/warnings.h"
 #include "settings/settings.h"
+#include "sidecar/postgres/conf/client_tls.h"
 #include "sidecar/postgres/steps/options.h"
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/steps/step_program.h"
@@ -190,7 +191,8 @@ static void prepare_restore(struct pg_op *op)
     if (!platform_is_kubernetes()) { /* where the settings come from the Helm values */
         json_t *present = op->server->settings->config;
         auto_json json_t *settings =
-            present != NULL ? json_incref(present) : settings_default_config(op->server->config);
+            present != NULL ? json_incref(present)
+                            : client_tls_first_config(op->server->config, op->server->settings);
         json_write(&job->settings, settings);
     }
     restore_in_place_add_roles(&op->server->config->postgresql, &job->sql);

@@ -59,9 +59,8 @@ def log(node: Any) -> str:
 def report(node: Any) -> dict[str, Any]:
     """GET /pgvigil/backup."""
     login = base64.b64encode(b"admin:demo-rest").decode()
-    request = urllib.request.Request(f"http://{node.ip}:{node.rest_port}/pgvigil/backup",
-                                     headers={"Authorization": f"Basic {login}"})
-    with urllib.request.urlopen(request, timeout=5) as answer:
+    request = urllib.request.Request(node.rest_url("/pgvigil/backup"), headers={"Authorization": f"Basic {login}"})
+    with urllib.request.urlopen(request, timeout=5, context=node.rest_tls) as answer:
         return dict(json.load(answer))
 
 

@@ -51,6 +51,7 @@ def wait_for(what, look, timeout, pause=None, slows_writer=True):
 
 class Node:
     pg_port, rest_port, etcd_port, peer_port = 5432, 8008, 2379, 2380
+    rest_tls = None  # an SSLContext, with which rest() uses HTTPS
     config_path = "/etc/pgvigil/pgvigil.yml"
     docker_options = ()
 
@@ -260,9 +261,12 @@ class Node:
 
     # --- from outside ---
 
+    def rest_url(self, path):
+        return f"{'https' if self.rest_tls else 'http'}://{self.ip}:{self.rest_port}{path}"
+
     def rest(self, path, method="GET", body=None, timeout=2.0, auth=True):
         """(status, parsed JSON or text)."""
-        request = urllib.request.Request(f"http://{self.ip}:{self.rest_port}{path}", method=method)
+        request = urllib.request.Request(self.rest_url(path), method=method)
         if auth and (method != "GET" or path == "/config"):
             import base64
             request.add_header("Authorization", "Basic " + base64.b64encode(b"admin:demo-rest").decode())
@@ -270,7 +274,7 @@ class Node:
             request.data = json.dumps(body).encode()
             request.add_header("Content-Type", "application/json")
         try:
-            with urllib.request.urlopen(request, timeout=timeout) as answer:
+            with urllib.request.urlopen(request, timeout=timeout, context=self.rest_tls) as answer:
                 status, text = answer.status, answer.read().decode()
         except urllib.error.HTTPError as error:
             status, text = error.code, error.read().decode()

@@ -4,6 +4,7 @@ import json
 import os
 import re
 import signal
+import ssl
 import time
 
 import psycopg2
@@ -14,10 +15,12 @@ from lab.cluster import BIN, DATA, PASSWORDS, wait_for
 from lab.docker import docker
 from lab.pooler import Clients, accept_poolers, create_app, start_pooler
 from lab.proc import SIDECAR
+from lab.tls import FILES, put_files
 from lab.upgrade import PGDATA, WAL, WORK
 from scenarios import roles
 from scenarios.archive import wait_quiet
 from scenarios.backups import VOLUME
+from scenarios.certificates import Authority, use_tls_in_test
 from scenarios.in_place import (
     COPYING,
     PLAIN,
@@ -249,13 +252,26 @@ def member_returns(context):
     context.settle()
 
 
+def with_tls(node, config):
+    config["pgvigil"]["tls"] = {"mode": "require", "restapi": True, **FILES}
+    if not node.witness:
+        config["postgresql"]["pg_hba"].insert(1, "host all all all scram-sha-256 # hostssl with require_client_tls")
+
+
 @case("restore-in-place-total-loss")
 def total_loss(context):
     """The alarm's command brings back a lost cluster: over a new, empty database, and while initdb is refused."""
-    cluster = make(context, upgrade.with_wal_directory)
+    cluster = make(context, upgrade.with_wal_directory, with_tls)
+    authority = Authority(context)
+    use_tls_in_test(cluster)
+    for node in cluster.nodes:
+        node.rest_tls = ssl.create_default_context(cafile=authority.ca)
+        node.rest_tls.verify_flags &= ~ssl.VERIFY_X509_STRICT  # the tests' CA has no keyUsage
+        put_files(node.container, authority.issue(f"IP:{node.ip}"))
     primary = start(context)
     identifier, command = cluster.key("initialize"), "restore --latest --accept predecessor"
     settings = json.loads(cluster.key("config"))
+    assert settings["require_https"] and settings["require_client_tls"]
     for names, alarm in (("a", "backup-failing"), ("ab", "operation-failed")):
         step(context, names[-1])
         lost = context.writer.stop()
@@ -263,6 +279,7 @@ def total_loss(context):
         lose_everything(context)
         for node in cluster.nodes:
             node.create()
+            put_files(node.container, authority.issue(f"IP:{node.ip}"))
             backup.configure(node, VOLUME)
         for node in cluster.data if alarm == "operation-failed" else ():
             state = cluster.config_of(node)["pgvigil"]["state_dir"]
@@ -280,6 +297,8 @@ def total_loss(context):
         assert report["recoverable_from"] == report["backups"][0]["stop"] + 1, report
         wait_quiet(*cluster.data)
         assert json.loads(cluster.key("config")) == settings, "no alarm names the settings that were lost"
+        with pytest.raises(psycopg2.Error, match="rejects connection"):
+            psycopg2.connect(host=primary.ip, user="postgres", password=PASSWORDS["postgres"], sslmode="disable")
     forgotten = record(cluster)
     forgotten["restored"]["id"] -= 2 * 86400 * 1000
     cluster.etcd("put", "/service/demo/pgvigil/upgrade", json.dumps(forgotten))
