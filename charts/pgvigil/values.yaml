@@ -55,8 +55,8 @@ settings:
   # The lag in bytes beyond which a standby serves no reads and, in asynchronous mode, is not promoted.
   maximum_lag_on_failover: 1048576
   # Whether clients must use TLS, also at the pooler. Unless it is set here, a cluster that starts empty requires it,
-  # and a restored, imported, standby or earlier one does not. The lines of `postgresql.hba` and `pooler.hba` apply as
-  # written.
+  # and one that was created by a restore or an import, as a standby or before 1.2.0 does not. The lines of
+  # `postgresql.hba` and `pooler.hba` apply as written.
   #require_client_tls: true
   # Seconds within which a synchronous standby replaces a [primary whose disk hangs](docs/operate/failover.md). The
   # default is three times `ttl`; 0 only raises the alarm.

@@ -488,7 +488,7 @@ static const struct option rows[] = {
                     "PostgreSQL 18 on, search_path for each client; true in a new cluster"),
     DCS_ROW("require_client_tls", OPTION_BOOL, require_client_tls, .fallback = "false",
             .help = "in a cluster with TLS, the chart's default lines for clients and the poolers "
-                    "require it; true in a cluster that the chart began with initdb"),
+                    "require it; true in a cluster that the chart installed empty"),
     DCS_ROW("require_https", OPTION_BOOL, require_https, .fallback = "false",
             .help = "a REST API that uses pgvigil.tls refuses plain HTTP on protected routes, "
                     "except from loopback; true in a new cluster whose REST API uses it"),

@@ -17,8 +17,8 @@ void client_tls_add_secured(struct text *to, const char *line);
 bool client_tls_decides_for_all(const struct settings *settings);
 /* The setting has no effect on a server without TLS, which would then admit nobody. */
 bool client_tls_is_required(const struct config *config, const struct settings *settings);
-/* True if a cluster that this member has just created has no earlier clients to lock out, and so
- * begins with the setting. */
+/* True if the cluster is configured to start empty and with TLS, and so begins with the setting.
+ * Any other may have earlier clients, which it would lock out. */
 bool client_tls_suits_new_cluster(const struct config *config, const struct settings *settings);
 /* Returns a new /config for data that has none: the defaults, with this setting and require_https
  * where they suit. */
