@@ -8,7 +8,7 @@ import threading
 import psycopg2
 
 from lab import cold_disk
-from lab.cluster import wait_for
+from lab.cluster import Timeout, wait_for
 from lab.docker import docker
 from scenarios import evidence
 from scenarios.members import roles, switch
@@ -218,7 +218,9 @@ def not_awaited(context):
 
     def ends_inside_record():
         session.cursor().execute("select pg_logical_emit_message(true, 'p', repeat('x', 100000))")
-        return wait_for("the report", lambda: standby.rest("/patroni")[1]["pgvigil"].get("awaits_wal"), 5, 0.1)
+        with contextlib.suppress(Timeout):  # a checkpoint has flushed the rest of the record
+            return wait_for("the report", lambda: standby.rest("/patroni")[1]["pgvigil"].get("awaits_wal"), 5, 0.1)
+        return False
     wait_for("WAL that ends inside a record", ends_inside_record, 60)
     hand_over("open transaction")
     cluster.wait_healthy()
