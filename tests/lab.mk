@@ -87,7 +87,7 @@ cert-manager:
 	@tests/kube/build cert-manager || true
 argo-cd:
 	@tests/kube/build argo-cd || true
-	@for package in redis-server=8.8 kubernetes-helm=3.18; do scripts/setup/conda.sh $$package >/dev/null || true; done
+	@scripts/setup/conda.sh redis-server=8.8 >/dev/null || true
 zsh-program:
 	@scripts/setup/conda.sh zsh=5.9 >/dev/null || true
 kube-neighbors:

@@ -26,10 +26,9 @@ def application(context, name="db", tracking="annotation"):
     if not os.path.exists(machine.cached("argo-cd")):
         raise Skip("run make argo-cd")
     redis = conda_program("redis-server=8.8", "redis-server")
-    helm = conda_program("kubernetes-helm=3.18", "helm")  # as in Argo CD's image
     context.tear_down()
     context.release.make_namespace()
-    with argo_cd.running(context.release, name, tracking, redis, helm) as app:
+    with argo_cd.running(context.release, name, tracking, redis) as app:
         yield app, context.release
 
 

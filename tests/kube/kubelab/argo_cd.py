@@ -116,8 +116,8 @@ def configure(argo, tracking):
 
 
 @contextlib.contextmanager
-def running(release, name, tracking, redis, helm):
-    """Yields an Application that is not created yet. `redis` and `helm` are the paths of those programs."""
+def running(release, name, tracking, redis):
+    """Yields an Application that is not created yet. `redis` is the path of that program."""
     argo = Release(release.kubeconfig, f"{release.namespace}-argocd")
     configure(argo, tracking)
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder, contextlib.ExitStack() as cleanup:
@@ -125,7 +125,7 @@ def running(release, name, tracking, redis, helm):
         common = [f"--redis=127.0.0.1:{redis_port}", "--metrics-port=0", "--loglevel=warn", "--logformat=text"]
         variables = {"KUBECONFIG": release.kubeconfig, "ARGOCD_FAKE_IN_CLUSTER": "true", "ARGOCD_GPG_ENABLED": "false",
                      "HOME": folder, "TMPDIR": folder, "ARGOCD_ASK_PASS_SOCK": f"{folder}/ask-pass", "GOGC": "400",
-                     "ARGOCD_LOG_LEVEL": "warn", "PATH": f"{os.path.dirname(helm)}:{os.environ['PATH']}"}
+                     "ARGOCD_LOG_LEVEL": "warn", "PATH": f"{machine.cached('helm')}:{os.environ['PATH']}"}
         for argv in ([redis, "--bind", "127.0.0.1", "--port", str(redis_port), "--save", "", "--loglevel", "warning"],
                      [program, "argocd-repo-server", *common, "--disable-tls", "--address=127.0.0.1",
                       "--metrics-address=127.0.0.1", f"--port={port}"],
