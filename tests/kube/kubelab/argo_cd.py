@@ -127,8 +127,8 @@ def running(release, name, tracking, redis):
                      "HOME": folder, "TMPDIR": folder, "ARGOCD_ASK_PASS_SOCK": f"{folder}/ask-pass", "GOGC": "400",
                      "ARGOCD_LOG_LEVEL": "warn", "PATH": f"{machine.cached('helm')}:{os.environ['PATH']}"}
         for argv in ([redis, "--bind", "127.0.0.1", "--port", str(redis_port), "--save", "", "--loglevel", "warning"],
-                     [program, "argocd-repo-server", *common, "--disable-tls", "--address=127.0.0.1",
-                      "--metrics-address=127.0.0.1", f"--port={port}"],
+                     [program, "argocd-repo-server", *common, "--disable-tls", "--client-ca-path=",
+                      "--address=127.0.0.1", "--metrics-address=127.0.0.1", f"--port={port}"],
                      [program, "argocd-application-controller", *common, f"--namespace={argo.namespace}",
                       "--repo-server-plaintext", f"--repo-server=127.0.0.1:{port}"]):
             process = cleanup.enter_context(subprocess.Popen(argv, env=variables, cwd=folder))
