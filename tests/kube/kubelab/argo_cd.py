@@ -125,7 +125,8 @@ def running(release, name, tracking, redis):
         common = [f"--redis=127.0.0.1:{redis_port}", "--metrics-port=0", "--loglevel=warn", "--logformat=text"]
         variables = {"KUBECONFIG": release.kubeconfig, "ARGOCD_FAKE_IN_CLUSTER": "true", "ARGOCD_GPG_ENABLED": "false",
                      "HOME": folder, "TMPDIR": folder, "ARGOCD_ASK_PASS_SOCK": f"{folder}/ask-pass", "GOGC": "400",
-                     "ARGOCD_LOG_LEVEL": "warn", "PATH": f"{machine.cached('helm')}:{os.environ['PATH']}"}
+                     "ARGOCD_LOG_LEVEL": "warn",
+                     "PATH": f"{machine.cached('argo-cd')}:{machine.cached('helm')}:{os.environ['PATH']}"}
         for argv in ([redis, "--bind", "127.0.0.1", "--port", str(redis_port), "--save", "", "--loglevel", "warning"],
                      [program, "argocd-repo-server", *common, "--disable-tls", "--client-ca-path=",
                       "--address=127.0.0.1", "--metrics-address=127.0.0.1", f"--port={port}"],
