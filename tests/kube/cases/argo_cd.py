@@ -142,7 +142,8 @@ def major_upgrade(context):
     provide_images()
     with application(context, "shop-production", "label") as (app, release):
         expect_refusal(release, "another source", "a new cluster with two sources", "install", "db", CHART,
-                       "--set=import.secret=old,standbyCluster.enabled=true,standbyCluster.host=remote")
+                       "--set=import.secret=old,standbyCluster.enabled=true,standbyCluster.host=remote",
+                       "--set=standbyCluster.tls.sslmode=prefer")
         secret(release, "old", uri=f"postgresql://shop:{PASSWORD}@{start_source(release, OLD)}/shop")
         app.create(postgres={"image": OLD}, **{"import": {"secret": "old"}})
         assert release.get("statefulset/db")["metadata"]["labels"]["app.kubernetes.io/instance"] == app.name
