@@ -107,6 +107,7 @@ static const char *const excused[] = {
     "requests.from_remote",
     "requests.reinit_keeps_data",
     "requests.claim",
+    "memory.replay.disputed",
     "memory.awaits_search",
     "memory.search_stuck",
     "memory.stalled_in_turn",
