@@ -1,9 +1,5 @@
 """Certificates, and clusters that use TLS."""
 import json
-import ssl
-import urllib.error
-import urllib.request
-from typing import Any
 
 from lab import tls
 from lab.cluster import Cluster, Node, wait_for
@@ -57,20 +53,3 @@ def assert_secure(cluster: Cluster) -> Node:
     assert primary.sql("select distinct ssl from pg_stat_ssl join pg_stat_replication using (pid)") == [(True,)]
     assert primary.name in standby.ctl("list")
     return primary
-
-
-def rest_over_tls(node: Node) -> Any:
-    """Node.rest for a server with any certificate."""
-    unverified = ssl.create_default_context()
-    unverified.check_hostname, unverified.verify_mode = False, ssl.CERT_NONE
-
-    def rest(path: str, method: str = "GET", body: Any = None, timeout: float = 2.0) -> tuple[int, Any]:
-        request = urllib.request.Request(f"https://{node.ip}:8008{path}", body and json.dumps(body).encode(),
-                                         method=method)
-        try:
-            with urllib.request.urlopen(request, timeout=timeout, context=unverified) as answer:
-                text = answer.read().decode()
-                return answer.status, json.loads(text) if text.startswith("{") else text
-        except urllib.error.HTTPError as error:
-            return error.code, error.read().decode()
-    return rest

@@ -10,10 +10,11 @@ import time
 
 from lab.cluster import wait_for
 from lab.docker import run
+from lab.neighbor import unverified
 from lab.proc import SIDECAR
 from lab.tls import CERTS, put_files
 from scenarios.archive import archiving, backlog
-from scenarios.certificates import Authority, rest_over_tls
+from scenarios.certificates import Authority
 from scenarios.members import roles
 
 from . import case, now, within
@@ -229,7 +230,7 @@ def certificates(context):
         put_files(node.container, {"ca.pem": authority.ca.read_bytes()})
         for name in ("rest", "etcd", "pg"):
             put_files(node.container, issue(authority, node, name, 300))
-        node.rest = rest_over_tls(node)
+        node.rest_tls = unverified()
     witness = cluster.witness
     cluster.etcd = lambda *argv: witness.exec(
         "etcdctl", f"--endpoints=https://{witness.ip}:{witness.etcd_port}", f"--cacert={CERTS}/ca.pem",

@@ -1,8 +1,9 @@
 """Which peers a member talks to: no proxy, only the configured CA, only the right host name."""
 
 from lab.cluster import wait_for
+from lab.neighbor import unverified
 from lab.tls import CERTS, put_files
-from scenarios.certificates import Authority, rest_over_tls
+from scenarios.certificates import Authority
 
 from . import case
 
@@ -35,7 +36,7 @@ def member_verification(context):
     ours, system = Authority(context), Authority(context)
     for node in cluster.nodes:
         put_files(node.container, ours.issue(f"IP:{node.ip}"))
-        node.rest = rest_over_tls(node)
+        node.rest_tls = unverified()
     cluster.start()
     primary = cluster.wait_healthy(60)
     standby = next(node for node in cluster.data if node is not primary)
@@ -48,7 +49,8 @@ def member_verification(context):
         put_files(standby.container, {**files, "ca.pem": ours.ca.read_bytes()})
         standby.start()
         wait_for("the standby", lambda: standby.rest("/sync")[0] == 200, 60, 0.2)
-        return primary.rest("/switchover", "POST", {"leader": primary.name, "candidate": standby.name}, 30)[0]
+        body = {"leader": primary.name, "candidate": standby.name}
+        return primary.rest("/switchover", "POST", body, 30, auth=False)[0]
 
     assert switch_over_with(system.issue(f"IP:{standby.ip}")) == 412, "a system CA was trusted"
     primary.exec("curl", "-sS", f"https://{standby.ip}:8008/liveness")  # the system does trust it
